@@ -29,6 +29,7 @@ export function launch(launcher: Launcher, command: string, options: Partial<Lau
     },
     ...options,
   })
+
   const pid = async (): Promise<number> => {
     await waitUntil(() => output.includes('\n'))
     return Number.parseInt(output, 10)

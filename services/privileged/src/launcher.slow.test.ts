@@ -18,26 +18,33 @@ const caught = (error: unknown): unknown => error
 
 test('if the launcher cannot be started, the error says why, and the next command tries again', async () => {
   const path = process.env['PATH']
+
   process.env['PATH'] = '/nowhere'
   const error = await run(own, 'true').catch(caught)
   process.env['PATH'] = path
+
   match(`${error}`, /spawn perl ENOENT/)
   equal(await run(own, 'true'), [success, ''])
 })
 
 test('a command has the given environment and directory, and one pipe for stdout and stderr', async () => {
   const command = 'echo "$A"; pwd >&2; echo $USER > /dev/stderr; cat; exit 3'
+
   const [exit, output] = await run(own, command, { env: { PATH, A: 'ä=1\n2' }, directory: '/usr' })
+
   equal([exit, output], [{ code: 3, signal: null }, `ä=1\n2\n/usr\n${userInfo().username}\n`])
   equal(await run(own, 'kill -KILL $$'), [{ code: null, signal: 'SIGKILL' }, ''])
 })
 
 test('a command has no variables or open files of other commands', async () => {
   const look = () => run(own, 'env | grep "^[AB]="; ls /proc/$$/fd', { env: { PATH, A: '' } })
+
   const alone = await look()
   match(alone[1], /^A=\n0\n/)
+
   const { ended, lose } = launch(own, 'sleep 1000', { env: { PATH, A: '1', B: '2' } })
   equal(await look(), alone)
+
   lose()
   is((await ended).signal, 'SIGTERM')
 })
@@ -58,8 +65,11 @@ test('another user is refused', async () => {
 
 test('a command cannot join the process group of another command', async () => {
   const { ended, pid, lose } = launch(own, 'echo $$; sleep 1000')
+
   const join = `perl -e 'print setpgrp(0, ${await pid()}) ? "joined" : $!'`
+
   equal(await run(own, join), [success, 'Operation not permitted'])
+
   lose()
   await ended
 })
@@ -71,8 +81,11 @@ test('a command that reads its own output does not hold up the others', async ()
   const thief = `exec perl -e 'open IN, "</dev/stdout"; syswrite STDOUT, "x";
     select undef, undef, undef, rand 0.05; sysread IN, $_, 1; sleep 1000'`
   const env = { PATH, LONG: 'x'.repeat(4_000) }
+
   const thieves = Array.from({ length: 100 }, () => launch(own, thief, { env }))
+
   equal(await run(own, 'echo other'), [success, 'other\n'])
+
   for (const { lose } of thieves) lose()
   await Promise.all(thieves.map(({ ended }) => ended))
 })
@@ -80,22 +93,28 @@ test('a command that reads its own output does not hold up the others', async ()
 test('after a lost lease, the descendants of a command can clean up', async () => {
   const job = "trap 'sleep 0.2; echo cleaned; exit' TERM; echo 1; while :; do sleep 0.01; done"
   const { ended, output, pid, lose } = launch(own, `sh -c "${job}"; true`)
+
   await pid()
   lose()
+
   is((await ended).signal, 'SIGTERM')
   match(output(), /cleaned/)
 })
 
 test('a command that ignores SIGTERM is killed after `killAfterMs`', async () => {
   const { ended, pid, lose } = launch(own, "trap '' TERM; echo $$; sleep 1000", { killAfterMs: 50 })
+
   await pid()
   lose()
+
   is((await ended).signal, 'SIGKILL')
 })
 
 test('a command does not begin if its lease has expired', async () => {
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 0n }
+
   const { ended, output } = launch(own, 'echo begun', { lease })
+
   instance(await ended.catch(caught), CommandLost)
   is(output(), '')
 })
@@ -110,9 +129,11 @@ test('while this process hangs, a command is killed when its lease expires, even
   const lease = { signal: new AbortController().signal, expiresAtNs }
   const launched = launch(own, 'echo $$; exec yes', { lease })
   const pid = await launched.pid()
+
   leftMs = 1_000
   await waitUntil(() => isSent)
   while (!hasEnded(pid)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+
   instance(await launched.ended.catch(caught), CommandLost)
 })
 
@@ -120,8 +141,11 @@ test('all processes of a command end if the process that launched it is killed',
   const parent = fork(fileURLToPath(new URL('./launching.test-support.ts', import.meta.url)), {
     silent: true,
   })
+
   const [pid] = await once(parent.stdout as Readable, 'data')
+
   is(hasEnded(Number(`${pid}`)), false)
+
   parent.kill('SIGKILL')
   await waitUntil(() => hasEnded(Number(`${pid}`)))
 })
@@ -130,9 +154,11 @@ for (const signal of ['KILL', 'STOP']) {
   test(`after SIG${signal} to the launcher, its commands are lost and have ended, and new ones can run`, async () => {
     const other = launch(own, 'echo $$; exec sleep 1000')
     const pid = await other.pid()
+
     const ends = [other, launch(own, `kill -${signal} $PPID; sleep 1000`)].map(({ ended }) =>
       ended.catch(caught),
     )
+
     for (const error of await Promise.all(ends)) instance(error, CommandLost)
     is(hasEnded(pid), true)
     equal(await run(own, 'echo again'), [success, 'again\n'])

@@ -33,6 +33,7 @@ async function open(conf: string = formatConf(founder)) {
     string,
     string,
   ]
+
   for (const each of [etc, storage]) mkdirSync(each)
   writeFileSync(join(etc, 'corosync.conf'), conf)
   writeFileSync(join(etc, 'authkey'), 'key')
@@ -46,7 +47,9 @@ async function open(conf: string = formatConf(founder)) {
     connection.pipe(child.stdin)
     child.stdout.pipe(connection)
   })
+
   await once(server.listen(socket), 'listening')
+
   return {
     folder,
     socket,
@@ -63,16 +66,20 @@ async function open(conf: string = formatConf(founder)) {
 test('the editor adds and removes entries, also at the same time or twice, and keeps everything else', async () => {
   await using editor = await open()
   const added = [entry(2, 'b'), entry(12, 'c')]
+
   await Promise.all([1, 2, 3].map(() => editNodeList(editor.socket, { added, removed: [7] })))
   is(editor.read(), formatConf(founder, formatNode(2, 'b'), formatNode(12, 'c')))
+
   await editNodeList(editor.socket, { added: [entry(3, 'b')], removed: [2] })
   is(editor.read(), formatConf(founder, formatNode(12, 'c'), formatNode(3, 'b')))
+
   await editNodeList(editor.socket, { added: [], removed: [1] })
   is(editor.read(), formatConf(formatNode(12, 'c'), formatNode(3, 'b')))
 })
 
 test('the editor accepts nothing but entries of nodes, and no list that Corosync would refuse', async () => {
   await using editor = await open()
+
   for (const character of ['\n', '\r', '\t', '\0', '{', '}', '#', '$', '/', '\\', '"', 'ü', '\nleave\n']) {
     for (const hostile of [entry(2, `b${character}c`), entry(2, 'b', `10.0.0.2${character}1`)]) {
       is(await editor.refuse([entry(3, 'c'), hostile]), 'Invalid request', JSON.stringify(hostile))
@@ -90,7 +97,9 @@ test('the editor accepts nothing but entries of nodes, and no list that Corosync
 
 test('the editor never touches a cluster that others manage', async () => {
   const conf = formatConf(founder).replace(managedMark, '')
+
   await using editor = await open(conf)
+
   match(await editor.refuse([entry(2, 'b')]), /does not manage/)
   match(await leaveCluster(editor.socket).catch(({ message }) => message), /does not manage/)
   equal([editor.read(), readdirSync(editor.folder).sort()], [conf, ['data', 'etc', 'socket', 'systemctl']])
@@ -98,8 +107,10 @@ test('the editor never touches a cluster that others manage', async () => {
 
 test('a host that leaves stops the service before Corosync, and keeps only an archive of its data', async () => {
   await using editor = await open()
+
   // The service and `cluster join` may both ask.
   await Promise.all([1, 2].map(() => leaveCluster(editor.socket)))
+
   match(readFileSync(join(editor.folder, 'calls'), 'utf8'), /^stop quorate\ndisable .* corosync\n$/)
   equal(readdirSync(join(editor.folder, 'etc')), [])
   match(
@@ -110,8 +121,10 @@ test('a host that leaves stops the service before Corosync, and keeps only an ar
 
 test('a host without a data directory can leave', async () => {
   await using editor = await open()
+
   rmdirSync(join(editor.folder, 'data'))
   await leaveCluster(editor.socket)
+
   equal(readdirSync(join(editor.folder, 'etc')), [])
 })
 

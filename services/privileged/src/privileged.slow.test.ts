@@ -34,7 +34,9 @@ async function open(options: { hasCgroups?: boolean } = {}) {
 rootTest('a command runs as the first listed user or as the named one, and has nothing of root', async () => {
   await using opened = await open()
   const command = 'id -un >/dev/stdout; id -G; umask; echo $HOME; grep -E "Cap[PE]|SigIgn" /proc/self/status'
+
   const [, output] = await run(opened.launcher, command)
+
   match(output, /^nobody\n65534\n0022\n\/\nSigIgn:\t0+\nCapPrm:\t0+\nCapEff:\t0+\n$/)
   is(
     (await run(opened.launcher, 'id -un; pwd', { user: 'daemon', directory: undefined }))[1],
@@ -44,7 +46,9 @@ rootTest('a command runs as the first listed user or as the named one, and has n
 
 rootTest('a command has the groups that its user has now', async () => {
   await using opened = await open()
+
   is((await run(opened.launcher, 'id -G'))[1], '65534\n')
+
   // The privileged process has its own mounts, so nothing else sees this file.
   const groups = `${opened.usersFile}.group`
   writeFileSync(groups, `${readFileSync('/etc/group', 'utf8')}late:x:54321:nobody\n`)
@@ -55,17 +59,21 @@ rootTest('a command has the groups that its user has now', async () => {
 
 rootTest('the directory is entered with the permissions of the user', async () => {
   await using opened = await open()
+
   const [exit, output] = await run(opened.launcher, 'ls', { directory: dirname(opened.usersFile) })
+
   is(exit.code, 126)
   match(output, /Permission denied/)
 })
 
 rootTest('only listed users are permitted, and a change of the list needs no restart', async () => {
   await using opened = await open()
+
   const { launcher, usersFile } = opened
   for (const user of ['root', '0', 'bin', 'nobody\n', 'nobody\0', '# Users']) {
     match(`${await run(launcher, 'id', { user }).catch(caught)}`, /does not permit/)
   }
+
   appendFileSync(usersFile, ' bin # a comment\nunknown-user\n')
   await waitUntil(() => launcher.users.includes('bin'))
   is((await run(launcher, 'id -un', { user: 'bin' }))[1], 'bin\n')
@@ -78,6 +86,7 @@ rootTest('only listed users are permitted, and a change of the list needs no res
 rootTest('a list that others could have written permits nobody', async () => {
   await using opened = await open()
   const { launcher, usersFile } = opened
+
   for (const [owner, mode] of [
     [0, 0o664],
     [0, 0o646],
@@ -87,6 +96,7 @@ rootTest('a list that others could have written permits nobody', async () => {
     chmodSync(usersFile, mode)
     match(`${await run(launcher, 'id').catch(caught)}`, /must belong to root/)
   }
+
   await waitUntil(() => launcher.users.length === 0)
 })
 
@@ -95,9 +105,11 @@ rootTest('a request that the service would never send ends its connection and it
   const start = encode('start', 1, fromNow(3_600_000), '', '/', 3, '/bin/sh', '-c', 'echo "<$$>"; sleep 1000')
   const tooLong = Buffer.from('ffffffff', 'hex')
   const cutOff = Buffer.from('00000002ffff', 'hex')
+
   for (const request of [start, tooLong, cutOff, encode(), encode('kill', 1, 1), encode('renew', 1, 'inf')]) {
     const socket = connect(privileged.socket)
     let responses = ''
+
     socket.on('data', (data) => {
       responses += data
     })
@@ -105,6 +117,7 @@ rootTest('a request that the service would never send ends its connection and it
     await waitUntil(() => /<\d+>/.test(responses))
     socket.write(request)
     await once(socket, 'close')
+
     is(hasEnded(Number(/<(\d+)>/.exec(responses)?.[1])), true)
   }
 })
@@ -113,10 +126,12 @@ rootTest('while the privileged process is down, there are no users and no comman
   await using opened = await open()
   const { launcher, outages } = opened
   const { ended, pid } = launch(launcher, 'echo $PPID; sleep 1000')
+
   process.kill(await pid(), 'SIGKILL')
   instance(await ended.catch(caught), CommandLost)
   equal([launcher.users, outages.length], [[], 1])
   instance(await run(launcher, 'true').catch(caught), CommandLost)
+
   await waitUntil(() => launcher.users.length > 0)
   is((await run(launcher, 'echo again'))[1], 'again\n')
 })
@@ -142,22 +157,29 @@ for (const hasCgroups of [true, false]) {
     await using opened = await open({ hasCgroups })
     const again = '[ $1 = 200 ] && echo done || exec sh -c "$0" "$0" $(($1 + 1))'
     const command = `setsid sh -c '${again}' '${again}' 0 & sleep 0.02`
+
     const runs = Array.from({ length: 12 }, () => run(opened.launcher, command))
+
     for (const [, output] of await Promise.all(runs)) is(output, 'done\n')
   })
 
   each(`${where}, a lost lease ends all processes of its run, and no others`, async () => {
     await using opened = await open({ hasCgroups })
     const bystander = launch(opened.launcher, 'echo $$; sleep 1000')
+
     for (const hide of hideouts) {
       const command = `${hide} sh -c 'trap "" TERM; echo $$; exec sleep 1000' &`
       const launched = launch(opened.launcher, command, { killAfterMs: 50 })
       const pid = await launched.pid()
+
       launched.lose()
       await launched.ended
+
       ok(hasEnded(pid), hide)
     }
+
     is(hasEnded(await bystander.pid()), false)
+
     bystander.lose()
     await bystander.ended
   })
@@ -166,7 +188,9 @@ for (const hasCgroups of [true, false]) {
 cgroupTest('the cgroup of a run is removed at its end', async () => {
   await using opened = await open()
   const command = 'ls -d /sys/fs/cgroup/unified$own /sys/fs/cgroup$own 2>/dev/null'
+
   const [, path] = await run(opened.launcher, `own=$(sed -n s/^0:://p /proc/self/cgroup); ${command}`)
+
   match(path, /^\S+\/quorate-run-\S+\n$/)
   is(existsSync(path.trim()), false)
 })

@@ -25,13 +25,16 @@ const minors = [...new Set(releases.map(minorOf))].sort(new Intl.Collator('en', 
 async function checkServices(storages: string): Promise<void> {
   await using opened = await openGroup(storages)
   const { store, locks, jobs } = opened
+
   const [text, bytes, deleted] = await Promise.all(
     ['text', 'bytes', 'a/deleted'].map((key) => store.get(key)),
   )
   equal([text?.value, bytes?.value, deleted], ['grüße', 'AP8=', null])
   ok((await store.put('text', 'later')) > (text?.revision as number))
+
   const paused = await jobs.get('a/paused')
   equal([paused?.spec.cron, paused?.isPaused, paused?.by], ['0 2 * * *', true, 'ann'])
+
   const { values } = await locks.get('b/held')
   const session = await locks.openSession()
   ok((await session.acquire('later')).token > Number(values['token']))
@@ -45,21 +48,28 @@ for (const release of releases) {
 
   test(`a group continues on the storages of ${release}`, async () => {
     const storages = temporaryFolder('golden')
+
     execFileSync('tar', ['-xzf', join(folder, 'storages.tar.gz'), '-C', storages])
+
     equal(await summarizeStorage(storages), states.storage)
+
     await checkServices(storages)
   })
 
   test(`a new group starts from the backup of ${release}`, async () => {
     const storages = temporaryFolder('golden')
     const { stored, close } = await openBackup(join(folder, 'backup'))
+
     await restore(stored, join(storages, '1'), {}).finally(close)
+
     equal(await summarizeStorage(storages), states.backup)
+
     await checkServices(storages)
   })
 
   // A group may mix a release only with the previous minor release.
   if (minors.indexOf(minorOf(release)) < minors.length - 2) continue
+
   test(`a learner catches up with a group of ${release}, and follows it`, async () => {
     const lines = readFileSync(join(folder, 'exchange.jsonl'), 'utf8').trim().split('\n')
     equal(await playToLearner(lines), states.exchange)

@@ -54,10 +54,13 @@ for (const [name, { before, later }] of Object.entries(cases)) {
   test(`a late copy of ${name} changes nothing`, () =>
     playScene({}, async ({ cluster, client, options }) => {
       const { admin } = connect(cluster.urls('direct', 2), options)
+
       await before?.(admin.submit)
+
       // This opens the connection to node 1, and reads the cluster time.
       await client.part('ledger').submit.give()
       await client.admin.submit.resume({ node: 1 })
+
       // The request is late, and the client's message that cancels it is lost.
       const sockets = cluster.listConnections().filter(({ remotePort }) => remotePort === 8081)
       for (const socket of sockets) socket.arrivalMs = performance.now() + 8_000
@@ -68,6 +71,7 @@ for (const [name, { before, later }] of Object.entries(cases)) {
       await later(admin.submit)
       const expected = await readState(admin)
       await cluster.clock.advance(15_000)
+
       assert.deepEqual(await readState(admin), expected)
     }))
 }
@@ -79,10 +83,12 @@ test('each other command of admin is listed with its risk', () =>
     )
     const rule = /\*\*C4\.7 .*?\n## /s.exec(readFileSync('docs/internals/calls.md', 'utf8'))?.[0] ?? ''
     const rows = rule.split('\n').filter((line) => line.startsWith('|'))
+
     const unlisted = Object.keys(paths)
       .flatMap((path) => /^\/commands\/admin\/(\w+)$/.exec(path)?.[1] ?? [])
       .filter((name) => !(name in cases) && !testedElsewhere.includes(name))
       .filter((name) => !rows.some((row) => row.includes(`\`${name}\``)))
+
     assert.deepEqual(unlisted, [])
   }))
 

@@ -10,12 +10,15 @@ import type { Simulated } from './service.ts'
 
 /** Opens all clients, with a key, a job, a run and a lock that have this name. */
 async function openClients(options: ClientOptions, name: string) {
-  const [store, jobs, locks] = [new StoreClient(options), new JobClient(options), new LockClient(options)]
+  const store = new StoreClient(options)
+  const jobs = new JobClient(options)
+  const locks = new LockClient(options)
   const ledger = connect<Simulated>(options.urls, options).part('ledger').submit
   const session = await locks.openSession()
   const lock = await session.acquire(name)
   await jobs.put(name, { handler: 'none' })
   const [run = 0] = await jobs.run(name)
+
   // Each client then has a connection to lose, and knows the cluster time.
   await Promise.all([store.put(name, '1'), ledger.give(), locks.forceRelease('none').catch(() => {})])
   return { store, jobs, locks, session, lock, ledger, run, name }
@@ -117,11 +120,13 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   scene.loseResponses()
   const before = cluster.service(1).replica.status.appliedCommands
   const outcome = scene.attempt(() => command(clients))
+
   await cluster.until(
     `${name} is applied`,
     () => cluster.service(1).replica.status.appliedCommands > before,
     200,
   )
+
   return outcome.finally(() =>
     scene.act(() => clients.locks.close({ signal: AbortSignal.abort() })).catch(() => {}),
   )

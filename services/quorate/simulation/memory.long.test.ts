@@ -12,6 +12,7 @@ test('a run leaves nothing in memory, so that one process can play thousands', a
       scene.cluster.kill(1)
     })
   }
+
   await waitUntil(() => {
     collectGarbage()
     return runs.every((run) => run.deref() === undefined)

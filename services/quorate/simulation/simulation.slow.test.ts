@@ -22,7 +22,9 @@ test('the workloads play each operation, unless operations.ts gives a reason', a
 // Sessions have random ids, which decide the order of their rows and timers.
 test('a seed has the same entries and times, alone and after another seed', async () => {
   const replay = new URL('replay.test-support.ts', import.meta.url)
+
   const { events } = await runSimulation(replay, { seeds: 2 })
+
   is(Object.keys(events).filter((name) => name.startsWith('digest')).length, 1)
 })
 

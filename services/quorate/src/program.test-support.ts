@@ -56,6 +56,7 @@ export function start(
     out.push(text.replace(/\n$/, ''))
     await printed()
   }
+
   const code = run(args, {
     out: (line) => write(`${line}\n`),
     write,
@@ -67,7 +68,9 @@ export function start(
     ignoredSignals: [],
     signal: controller.signal,
   })
+
   const bytes = (): Buffer => Buffer.concat(written)
+
   return {
     out,
     problems,

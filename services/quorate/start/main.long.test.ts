@@ -10,7 +10,9 @@ import { tour } from './tour.ts'
 
 test('--json prints one object per step', async () => {
   const { stdout, code } = await run('--once', '--json')
+
   is(code, 0)
+
   const steps = stdout.trim().split('\n')
   equal(
     steps.map((line) => JSON.parse(line).title),
@@ -21,8 +23,10 @@ test('--json prints one object per step', async () => {
 test('Ctrl-C during the tour ends it with a message', async () => {
   const child = start('--once', '--json')
   const said = text(child.stderr)
+
   await once(child.stdout, 'data')
   child.kill('SIGINT')
+
   equal(await once(child, 'exit'), [130, null])
   match(await said, 'Interrupted before the end of the tour.')
 })
@@ -30,7 +34,9 @@ test('Ctrl-C during the tour ends it with a message', async () => {
 test('the error for a port that is in use says what to do', async () => {
   const { port, other } = await occupyPort()
   const { stderr, code } = await run('--port', `${port}`)
+
   other.close()
+
   is(code, 1)
   match(stderr, `Port ${port} is already in use. Choose another one with --port`, stderr)
 })

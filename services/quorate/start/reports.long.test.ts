@@ -29,6 +29,7 @@ test.before(async () => {
     playgroundUrl,
     log: null,
   })
+
   playground = new Playground(stage, tour, stop.signal)
   watched = watch()
 })
@@ -53,7 +54,9 @@ async function checkReports(): Promise<void> {
   const reports = await playground.until('the nodes report', (all) => all)
   for (const node of nodeids.filter((_, place) => reports[place] !== null)) {
     await using client = connect(node)
+
     const status = await client.status()
+
     not.match(JSON.stringify([status, await client.admin.query.timeline()]), falseAlarm)
     for (const { code, hint } of status.problems) if (code === 'silent') match(hint, 'playground')
   }
@@ -70,13 +73,16 @@ for (const { title } of tour) {
 for (const action of actions) {
   test(`${action} raises no false alarm, and only a restart resets the uptime`, async () => {
     const readStart = async () => (await readStatus(3)).nodes[2]?.startedMs
+
     await playground.recover()
     const before = await readStart()
     await playground.act(action, 3)
     const process = await playground.until('node 3 is listed', (_, { nodes }) => nodes[2]?.process)
     await checkReports()
     await playground.recover()
+
     is((await readStart()) === before, process === 'running')
+
     await waitUntil(async () => (await readStatus(1)).standing.ok)
     await checkReports()
   })

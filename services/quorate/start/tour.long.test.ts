@@ -6,6 +6,7 @@ import { run } from './main-process.test-support.ts'
 
 test('--once prints the tour as text and exits with 0', async () => {
   const { stdout, code } = await run('--once')
+
   is(code, 0)
   match(stdout, /^.*simulated.*\n\n1\. Write a key\n.* as entry \d+, and committed/)
   match(stdout, /Node 3 is alone/)
@@ -16,6 +17,7 @@ test('--once prints the tour as text and exits with 0', async () => {
 
 test('unknown options, invalid ports, and --json without a tour are refused', async () => {
   const unknown = await run('--fast')
+
   is(unknown.code, 2)
   match(unknown.stderr, /^.*--fast.*\nSee npm start -- --help\.\n$/)
   // The other nodes and the page use the next three ports.

@@ -21,6 +21,7 @@ test.before.each(async (context) => {
   const urls = [1, 2, 3].map((nodeid) => group.url(nodeid))
   context.client = new StoreClient({ urls, responseTimeoutMs: 60_000, deadlineMs: 60_000 })
 })
+
 test.after.each(async ({ client, group }) => {
   await client.close()
   await group.close()
@@ -50,6 +51,7 @@ async function readNews(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
 
 test('a key is put, read, listed and deleted', async ({ client }) => {
   is(await client.get('a/b ?'), null)
+
   const revision = await client.put('a/b ?', 'é')
   await client.put('b', 'x', { ttlMs: 600_000 })
   const entry = { key: 'a/b ?', value: 'é', revision, expiresAtMs: null }
@@ -68,20 +70,25 @@ test('a stale read succeeds on a node without a majority', async ({ client, grou
   await visitor.ask(2, 'PUT /keys/a', { value: 'new' })
   const linearizable = alone.get('a')
   is((await alone.get('a', { stale: true }))?.value, 'old')
+
   group.network.heal()
   is((await linearizable)?.value, 'new')
 })
 
 test('a change is refused if its condition does not hold', async ({ client }) => {
   const revision = await client.put('a', 'x', { condition: 'absent' })
+
   is(await codeOf(client.put('a', 'y', { condition: 'absent' })), 'revision-mismatch')
   is(await codeOf(client.put('b', 'y', { condition: 'present' })), 'revision-mismatch')
+
   await client.put('a', 'y', { condition: revision })
   is(await codeOf(client.delete('a', { condition: revision })), 'revision-mismatch')
 })
 
 test('all pages of a list show one revision, and keys that are not UTF-8 stay apart', async ({ client }) => {
-  const [names, large] = [['/g==', '/w=='], 'x'.repeat(300_000)]
+  const names = ['/g==', '/w==']
+  const large = 'x'.repeat(300_000)
+
   await client.putAll([
     ...['a', 'b'].map((key) => ({ key, value: large })),
     ...names.map((keyBase64) => ({ key: '?', keyBase64, value: large })),
@@ -93,6 +100,7 @@ test('all pages of a list show one revision, and keys that are not UTF-8 stay ap
     (await collect(list)).map(({ key, keyBase64 }) => [key, keyBase64]),
     [['b', undefined], ...names.map((name) => ['\ufffd', name])],
   )
+
   const overtaken = client.list()
   await overtaken.next()
   await client.delete('c')
@@ -105,7 +113,9 @@ test('all pages of a list show one revision, and keys that are not UTF-8 stay ap
 test('the history of a key has each change, over several pages, until it is compacted', async ({
   client,
 }) => {
-  const [bytes, large] = [Uint8Array.of(0xff, 0), 'x'.repeat(600_000)]
+  const bytes = Uint8Array.of(0xff, 0)
+  const large = 'x'.repeat(600_000)
+
   for (const value of [large, large, bytes]) await client.put('a/b', value)
   await client.delete('a/b')
   await client.put('a/b', '')
@@ -125,14 +135,17 @@ test('the history of a key has each change, over several pages, until it is comp
     ],
   )
   ok(changes.every(({ by, timeMs }) => by === 'anybody' && Math.abs(Date.now() - timeMs) < 3_600_000))
+
   await client.compact(4)
   is((await collect(client.history('a/b'))).length, 3)
 })
 
 test('a prefix with more keys than one request may change is deleted in parts', async ({ client, group }) => {
   const contents = ['a', 'a/1', 'a/2', 'a/3', 'a0'].map((key) => ({ key, value: '' }))
+
   await client.putAll(contents)
   await group.node(1).replica.submit.$settings({ keysPerRequestMax: 2 })
+
   is(await codeOf(client.putAll(contents)), 'too-large')
   is(await codeOf(client.deletePrefix('')), 'bad-request')
   is(await client.deletePrefix('a/'), 3)
@@ -144,12 +157,15 @@ test('a watch starts over after a compaction, and reports what was deleted meanw
   group,
 }) => {
   const watch = client.watch('a/')
+
   for (const key of ['a/1', 'a/2']) await client.put(key, 'x')
   await readNews(watch)
   await group.crash(1)
   await client.delete('a/1')
   await client.compact(await client.put('b', 'x'))
+
   equal(await readNews(watch), ['3 a/2 x', '5 a/1 deleted'])
+
   await watch.return(undefined)
 })
 
@@ -166,15 +182,19 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
     response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
     response.end(stream ?? '{"result":{"revision":1,"items":[],"cursor":null}}')
   }).listen(0, '127.0.0.1')
+
   await once(site, 'listening')
   await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
+
   equal(await readNews(client.watch('')), ['2 a x', '3 b x', '3 c x'])
 })
 
 test('a call fails with `unavailable` if no node answers', async ({ group }) => {
   const urls = [group.url(1)]
+
   await group.close()
   await using client = new StoreClient({ urls, deadlineMs: 0 })
+
   is(await codeOf(client.put('a', 'x')), 'unavailable')
 })
 
@@ -189,10 +209,12 @@ for (const [status, result] of [
       0,
       '127.0.0.1',
     )
+
     await once(site, 'listening')
     await using client = new StoreClient({
       urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`],
     })
+
     is(await codeOf(client.get('a')), 'unexpected-response')
   })
 }

@@ -48,15 +48,19 @@ const withLongValues = (): Stage => new Stage(...puts(20, mebibyte).map((put) =>
 
 test('the values that puts keep are counted before any is copied', () => {
   const stage = withLongValues()
+
   const failing: TransactionStep[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
+
   throws(() => stage.write([...puts(9, 'keep'), ...failing]), isTooLarge)
   ok(stage.write(puts(8, 'keep')).succeeded)
 })
 
 test('a comparison of values counts once for each key of its range', () => {
   const stage = withLongValues()
+
   const compare = (range: Comparison['range']) =>
     stage.write([], [{ range, field: 'value', is: '=', than: mebibyte }])
+
   throws(() => compare(all), isTooLarge)
   ok(compare(oneKey('1')).succeeded)
 })
@@ -64,7 +68,9 @@ test('a comparison of values counts once for each key of its range', () => {
 test('a compaction drops long values in several log entries', () => {
   const state = { ...initialState(), settings: defaultSettings }
   const ctx = { timeOfDay: 0, schedule() {} } as unknown as Context
+
   for (let count = 0; count < 21; count++) new Revision(state, ctx, null).put('a', mebibyte, null)
+
   const left = [1, 2, 3].map(() => {
     sweep(state, state.revision, ctx)
     return state.changes.size
@@ -82,9 +88,12 @@ test('a watch finds the previous value of a key only once, however often a trans
       return state.changes.get(position)
     },
   }
+
   const replica = { state: { ...state, changes }, subscribe() {} }
   const watches = new Watches({ replica, waits: { track: () => ({ wait: null }) } } as never)
+
   const news = watches.open({ ranges: [all], from: 3, withPrevious: true, wake() {} }).next()
+
   equal(
     news?.type === 'events' && news.events.map(({ before }) => `${before?.value}`),
     Array(1_000).fill('old'),
@@ -102,17 +111,21 @@ test('the ranges of one request share a limit for the rows that they read, even 
     { range: all, revision: 2, only: 'count' },
     { range: oneKey('often'), revision: 2 },
   ]
+
   for (const query of queries) {
     stage.read(128, query)
     throws(() => stage.read(4_000, query), isTooLarge)
   }
+
   stage.read(4_000, { range: all, limit: 1 })
 })
 
 test('a sort by values counts their bytes', () => {
   const stage = withLongValues()
   const query = { range: all, sortBy: 'value', only: 'keys' } as const
+
   stage.read(1, query)
+
   throws(() => stage.read(128, query), isTooLarge)
 })
 

@@ -19,6 +19,7 @@ import { type Context, headers, openJobs } from '../server/service.test-support.
 
 const test = suite<Context>('job client')
 test.before(async (context) => void Object.assign(context, await openJobs()))
+
 test.after(async ({ client, stranger, group }) => {
   await client.close()
   await stranger.close()
@@ -56,22 +57,28 @@ function openFeed(replica: JobsReplica, run: Run) {
 
 test('a job is created, replaced, paused and deleted', async ({ client }) => {
   const first = await client.put('backup', yearly)
+
   equal(first, { revision: first.revision, created: true, changed: true })
   equal(await client.put('backup', yearly), { revision: first.revision, created: false, changed: false })
+
   const condition = first.revision
   const { revision } = await client.put('backup', { ...yearly, description: 'All' }, { condition })
   is(await codeOf(client.put('backup', yearly, { condition })), 'revision-mismatch')
   is(await codeOf(client.put('backup', yearly, { condition: 'absent' })), 'revision-mismatch')
+
   const job = await client.get('backup')
   equal([job?.revision, job?.by, job?.spec], [revision, 'ann', { ...yearly, description: 'All' }])
   equal([job?.last, job?.running, job?.runs], [null, 0, []])
+
   await client.pause('backup')
   equal([(await client.get('backup'))?.isPaused, (await client.get('backup'))?.nextMs], [true, null])
+
   await client.resume('backup')
   is((await client.get('backup'))?.isPaused, false)
   is(await client.delete('backup'), true)
   is(await client.delete('backup'), false)
   is(await client.get('backup'), null)
+
   const late = await client.put('backup', yearly, { condition }).catch((error) => error)
   equal([late.code, late.message], ['revision-mismatch', "The job 'backup' does not exist"])
 })
@@ -103,6 +110,7 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
   const spec = { handler: 'x', input: { at: '1970-01-01T00:00:00.000Z' } }
   equal([(await client.get('json'))?.spec, (await client.put('json', spec)).changed], [spec, false])
   is(await codeOf(client.put('json', { handler: 'x', input: [Number.NaN] })), 'bad-request')
+
   const put = (input: unknown) =>
     group.node(1).app.inject({
       method: 'POST',
@@ -110,6 +118,7 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
       headers: { ...headers, 'content-type': typedJson.mediaType },
       payload: JSON.stringify(typedJson.encode({ job: 'json', spec: { ...spec, input, cron: undefined } })),
     })
+
   is((await put({ ...spec.input, no: undefined })).json().result.changed, false)
   for (const part of [
     Number.NaN,
@@ -121,6 +130,7 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
   ]) {
     is((await put([part])).statusCode, 400, String(part))
   }
+
   await client.delete('json')
 })
 
@@ -128,6 +138,7 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
   for (const lock of ['', 'a\0b', '__proto__', '\ud800', 'x'.repeat(513)]) {
     is(await codeOf(client.put('named', { handler: 'x', lock })), 'bad-request', lock)
   }
+
   for (const name of ['', '..', '__proto__', 'a b', 'x'.repeat(101)]) {
     const codes = [
       client.put(name, { handler: 'x' }),
@@ -138,6 +149,7 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
     ].map(codeOf)
     equal(await Promise.all(codes), [...Array(4).fill('bad-request'), 'invalid'], name)
   }
+
   await client.put('named', { handler: 'x', lock: 'x'.repeat(512) })
   await client.delete('named')
 })
@@ -149,27 +161,34 @@ test('the next time of a job is known as soon as the job is stored', async ({ cl
     ({ jobs }) => jobs,
     ({ after }) => next.push(toJobInfo(service, after as Job).nextMs),
   )
+
   await client.put('new', yearly)
   end()
+
   match(next.map((timeMs) => new Date(timeMs ?? 0).toISOString()).join(), /^20\d\d-01-01T00:00:00.000Z$/)
+
   await client.delete('new')
 })
 
 test('a job is listed with the next times at which the group starts it', async ({ client }) => {
   await client.put('leap', { cron: '0 0 29 2 *', command: 'x' })
+
   await client.put('hourly', {
     every: '1h',
     command: 'x',
     expires: new Date(Date.now() + 9_000_000).toISOString(),
   })
+
   const leap = await client.get('leap')
   equal(leap?.next.length, 10)
   for (const timeMs of leap?.next ?? []) match(new Date(timeMs).toISOString(), /-02-29T00:00:00/)
   is(leap?.nextMs, leap?.next[0])
+
   const hourly = await client.get('hourly')
   is(hourly?.next.length, 2)
   is((hourly?.next[1] ?? 0) - (hourly?.next[0] ?? 0), 3_600_000)
   equal((await client.schedule({ untilMs: Date.now() })).next, [])
+
   const { next } = await client.schedule({ untilMs: Date.now() + 8_000_000 })
   equal(
     next,
@@ -180,13 +199,16 @@ test('a job is listed with the next times at which the group starts it', async (
 
 test('the schedule lists the next times in order, without those of paused jobs', async ({ client }) => {
   const jobs = { 'next/a': '5m', 'next/b': '15m', 'next/c': '20m', 'next/d': '40m' }
+
   for (const [name, every] of Object.entries(jobs)) await client.put(name, { every, command: 'true' })
   for (const name of ['next/a', 'next/c']) await client.pause(name)
   const untilMs = Date.now() + 50 * 60_000
   const names = async (limit: number): Promise<string[]> =>
     (await client.schedule({ untilMs, limit })).next.map(({ job }) => job)
+
   equal(await names(100), ['next/b', 'next/b', 'next/d', 'next/b'])
   equal(await names(1), ['next/b'])
+
   for (const name of Object.keys(jobs)) await client.delete(name)
 })
 
@@ -194,11 +216,13 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   for (const name of ['list/a', 'list/b', 'list/c']) {
     await client.put(name, { command: `echo ${name.toUpperCase()}` })
   }
+
   await client.pause('list/b')
   const names = async (input: object): Promise<string[]> => {
     const { items, cursor } = await query(group, 'list', input)
     return [...items.map(({ name }: { name: string }) => name), cursor]
   }
+
   equal(
     (await all(client.list('list/'))).map(({ name }) => name),
     ['list/a', 'list/b', 'list/c'],
@@ -214,6 +238,7 @@ test('a run is started by hand, followed live, and found by its output', async (
   const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'))
   const go = join(folder, 'go')
   const command = `echo Hello; until [ -e ${go} ]; do sleep 0.1; done; echo Good bye`
+
   await client.put('greet', { command })
   const [run = 0] = await client.run('greet')
   const received: RunEvent[] = []
@@ -221,18 +246,23 @@ test('a run is started by hand, followed live, and found by its output', async (
     received.push(event)
     writeFileSync(go, '')
   }
+
   rmSync(folder, { recursive: true })
   const output = received.flatMap((event) => (event.type === 'output' ? event.text : []))
   equal(output.join(''), 'Hello\nGood bye\n')
+
   const last = received.at(-1)
   ok(last?.type === 'end' && last.run.status === 'succeeded' && last.run.exitCode === 0)
+
   const { attempts, ...info } = (await client.getRun(run)) ?? {}
   equal([info, attempts?.length], [(last as { run: RunInfo }).run, 1])
   is(await client.output(run), 'Hello\nGood bye\n')
+
   const found = async (text: string) => (await all(client.runs({ text }))).map(({ id }) => id)
   equal([await found('good BYE'), await found('not printed')], [[run], []])
   equal((await client.get('greet'))?.recent, [{ id: run, status: 'succeeded' }])
   is((await client.schedule()).past[0]?.id, run)
+
   await client.delete('greet')
   is(await client.getRun(run), null)
   is(await codeOf(all(client.follow(run))), 'not-found')
@@ -248,11 +278,14 @@ test('the metrics count jobs, and runs by their result', async ({ client, group 
         ?.split(' ')[1],
     )
   }
+
   const failed = 'quorate_jobs_runs_total{status="failed"}'
   const before = await value(failed)
+
   await client.put('measured', { command: 'exit 1' })
   for (const run of await client.run('measured')) await all(client.follow(run))
   await waitUntil(async () => (await value(failed)) !== before)
+
   is(await value(failed), before + 1)
   is(await value('quorate_jobs_runs_total{status="lost"}'), 0)
   is(await value('quorate_jobs_defined'), (await all(client.list())).length)
@@ -268,7 +301,9 @@ test('only clients that prove their identity can add a job with a command or an 
     is(error.code, 'identity-needed')
     match(error.message, 'quorate serve --dev')
   }
+
   is((await stranger.put('theirs', { handler: 'mail' })).created, true)
+
   await client.put('ours', { command: 'true' })
   is((await stranger.run('ours')).length, 1)
 })
@@ -296,6 +331,7 @@ test('an application finds a node that permits handlers, and performs jobs until
     },
     { signal: stop.signal },
   )
+
   const runOnce = async (
     name: string,
     input?: unknown,
@@ -307,18 +343,22 @@ test('an application finds a node that permits handlers, and performs jobs until
     const last = (await all(client.follow(run))).at(-1)
     return (last as { run: RunInfo }).run
   }
+
   const doubled = await runOnce('double', { value: 21 })
   equal(
     [doubled.status, await client.output(doubled.id), seen],
     ['succeeded', '42\n', ['double', { value: 21 }]],
   )
+
   const failed = await runOnce('fail')
   equal([failed.status, failed.message], ['failed', 'No paper'])
+
   const stopped = await runOnce('hang', undefined, async (run) => {
     await waitUntil(() => hung.has(run))
     await client.stop(run)
   })
   equal([stopped.status, stopped.message], ['stopped', 'Stopped by ann'])
+
   stop.abort()
   await working
 })
@@ -328,14 +368,17 @@ test('if a handler logs more than is kept, the output of its run says how much w
 }) => {
   const stop = new AbortController()
   const working = client.work({ talk: ({ log }) => log('x'.repeat(999_999)) }, { signal: stop.signal })
+
   await client.put('talk', { handler: 'talk' })
   const [run = 0] = await client.run('talk')
   const parts = (await all(client.follow(run))).filter((event) => event.type === 'output')
+
   is(
     parts.reduce((sum, { missed, text }) => sum + missed + text.length, 0),
     1_000_000,
   )
   is(await client.output(run), `${'x'.repeat(65_535)}\n`)
+
   stop.abort()
   await working
 })
@@ -350,19 +393,26 @@ test('a node at its limit of handlers refuses new ones, and accepts known ones',
       body: JSON.stringify({ handlers }),
       signal: stop.signal,
     })
+
     return [status, () => stop.abort()]
   }
+
   const [first, end] = await open('a')
   const [second] = await open('b')
+
   const [again, endAgain] = await open('a')
+
   equal([first, second, again], [200, 503, 200])
+
   end()
   endAgain()
 })
 
 test('a job whose stored definition is invalid can be listed and deleted', async ({ client, group }) => {
   const spec = { command: 'true', nodes: 'some' } as never
+
   await group.node(1).replica.submit.put({ name: 'forged', spec, condition: 'any', by: 'ann' })
+
   match(`${(await all(client.list('forged')))[0]?.spec.description}`, 'not valid')
   is(await client.delete('forged'), true)
 })
@@ -378,11 +428,14 @@ test('runs are listed by pages, the newest first, and a waiting one can be stopp
     (await all(client.runs({ job: 'many' }))).map(({ id }) => id),
     ids,
   )
+
   for (const filter of [{ job: 'many' }, {}]) {
     const { cursor } = await query(group, 'runs', { ...filter, limit: 1 })
     is((await query(group, 'runs', { ...filter, limit: 1, cursor })).items[0].id, ids[1])
   }
+
   is(await codeOf(client.stop(1_000_000)), 'not-found')
+
   await client.stop(ids[0] as number)
 })
 
@@ -396,10 +449,13 @@ test('a client that follows a run learns how much of a long output it has missed
         eventText('item', { type: 'output', text: 'xyz', end: 10 }),
     )
   })
+
   await using reader = new JobClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
   const events = reader.follow(1)
+
   equal((await events.next()).value, { type: 'output', text: 'abc', missed: 0 })
   equal((await events.next()).value, { type: 'output', text: 'xyz', missed: 4 })
+
   server.close()
 })
 
@@ -407,7 +463,9 @@ test('a client also learns that the whole output of a run was dropped', () => {
   const run = { id: 1, endedMs: null, output: { start: 7, end: 7 } } as Run
   const state = { runs: new Map([[runKey(1), run]]), outputs: { prefix: () => [] } }
   const replica = { state } as unknown as JobsReplica
+
   const feed = openFeed(replica, run)
+
   equal([feed.next(), feed.next()], [[{ type: 'output', text: '', end: 7 }], []])
 })
 
@@ -416,6 +474,7 @@ test('deleting a job sends the event `end` to clients that follow its run', asyn
   const [run = 0] = await client.run('deleted')
   const events = client.follow(run)
   equal((await events.next()).value, { type: 'output', text: 'Hello\n', missed: 0 })
+
   await client.delete('deleted')
   const { value } = await events.next()
   ok(value?.type === 'end' && value.run.id === run && value.run.status === 'stopped')
@@ -429,6 +488,7 @@ test('the event `end` is also sent for a run that was just deleted', async ({ cl
   await client.delete('brief')
   await waitUntil(async () => (await client.getRun(run.id)) === null)
   await replica.read(() => null)
+
   const feed = openFeed(replica, run)
   equal(feed.nextStatus(), ['stopped'])
 })
@@ -445,15 +505,18 @@ test('the event `end` has the result of a run even if its record was deleted mea
   await waitUntil(async () => (await find(id))?.endedMs !== null)
   await client.run('one-kept')
   await waitUntil(async () => (await find(id)) === undefined)
+
   equal(feed.nextStatus(), ['succeeded'])
 })
 
 test('a missed run appears only in schedules that include its due time', async ({ client }) => {
   await client.put('late', { at: '2020-01-01T00:00:00Z', command: 'x' })
+
   // The group records the run shortly after it has confirmed the job.
   const status = async () => (await client.get('late'))?.last?.status
   await waitUntil(async () => (await status()) !== undefined)
   is(await status(), 'missed')
+
   const has = async (fromMs?: number) =>
     (await client.schedule({ fromMs })).past.some(({ job }) => job === 'late')
   equal([await has(), await has(Date.parse('2019-12-31T00:00:00Z'))], [false, true])
@@ -461,9 +524,13 @@ test('a missed run appears only in schedules that include its due time', async (
 
 test('`changes` yields the names of changed jobs', async ({ client }) => {
   const stop = new AbortController()
+
   const changes = client.changes({ signal: stop.signal })
+
   equal((await changes.next()).value, [])
+
   await client.put('watched', yearly)
+
   // Changes by earlier tests may still be reported.
   for await (const jobs of changes) if (jobs.includes('watched')) break
   stop.abort()
@@ -474,13 +541,17 @@ test('when a node gets other labels, `changes` reports that any job may have cha
   group,
 }) => {
   const stop = new AbortController()
+
   const changes = client.changes({ signal: stop.signal })
+
   equal((await changes.next()).value, [])
+
   const { replica } = group.node(1)
   await replica.submit.announce({
     labels: [...(replica.state.nodes.get('1')?.labels ?? []), 'tag new'],
     host: 'host1',
   })
+
   // Changes by earlier tests may still be reported.
   for await (const jobs of changes) if (jobs.length === 0) break
   stop.abort()

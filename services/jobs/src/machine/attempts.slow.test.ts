@@ -18,10 +18,13 @@ function started(spec: JobSpec = {}): Jobs {
 
 test('a run says which node runs it, with which fencing token, and how it has ended', () => {
   const jobs = started()
+
   is(jobs.get(1).status, 'waiting')
+
   jobs.begin(1, 2)
   const { status, node, token, startedMs } = jobs.get(1)
   equal([status, node, startedMs], ['running', 2, jobs.stage.nowMs])
+
   jobs.pass('5m')
   jobs.end(1, { message: 'Done' })
   const run = jobs.get(1)
@@ -33,7 +36,9 @@ test('a run says which node runs it, with which fencing token, and how it has en
 
 test('a failed run has no retries by default', () => {
   const jobs = started()
+
   jobs.fail(1)
+
   equal([jobs.get(1).status, jobs.get(1).exitCode, jobs.get(1).message], ['failed', 1, 'Exit code 1'])
   equal(jobs.attempted, [])
 })
@@ -41,39 +46,48 @@ test('a failed run has no retries by default', () => {
 test('the time before a retry doubles, up to an hour', () => {
   const jobs = started({ retries: 4, retryAfter: '15m' })
   const waits: number[] = []
+
   for (let attempt = 1; attempt <= 4; attempt++) {
     jobs.fail(1)
     waits.push(((jobs.get(1).nextAttemptMs as number) - jobs.stage.nowMs) / 60_000)
     jobs.pass('1h')
   }
+
   equal(waits, [15, 30, 60, 60])
+
   jobs.end(1, { ok: false, isTimeout: true })
   equal([jobs.get(1).status, jobs.get(1).attempt], ['timed-out', 5])
 })
 
 test('a retry can succeed', () => {
   const jobs = started({ retries: 1 })
+
   jobs.fail(1)
   jobs.pass('10s')
   jobs.end(1)
+
   equal([jobs.get(1).status, jobs.get(1).attempt], ['succeeded', 2])
 })
 
 test('each attempt has a higher fencing token', () => {
   const jobs = started({ retries: 1 })
+
   jobs.begin(1)
   const { token } = jobs.get(1)
   jobs.fail(1)
   jobs.pass('10s')
   jobs.begin(1)
+
   is(jobs.get(1).token > token, true)
 })
 
 test('if its node is lost, a run begins again at once, and still has all its retries', () => {
   const jobs = started({ retries: 1 })
+
   jobs.begin(1)
   jobs.lose(1)
   equal(jobs.attempted, ['1'])
+
   jobs.fail(1)
   jobs.pass('10s')
   jobs.fail(1)
@@ -82,9 +96,11 @@ test('if its node is lost, a run begins again at once, and still has all its ret
 
 test('with `whenLost: fail`, a run is lost with its node, even if it has retries', () => {
   const jobs = started({ whenLost: 'fail', retries: 5 })
+
   jobs.lose(1)
   jobs.pass('1s')
   equal(jobs.attempted, ['1'], 'The node had not begun it')
+
   jobs.begin(1)
   jobs.lose(1)
   is(jobs.get(1).status, 'lost')
@@ -92,39 +108,48 @@ test('with `whenLost: fail`, a run is lost with its node, even if it has retries
 
 test('a run is given up after it has lost five nodes', () => {
   const jobs = started()
+
   for (let node = 1; node <= 5; node++) {
     jobs.begin(1)
     jobs.lose(1)
   }
+
   equal([jobs.get(1).status, jobs.get(1).attempt], ['lost', 5])
 })
 
 test('a run that has not begun survives any number of lost nodes', () => {
   const jobs = started()
+
   for (let node = 1; node <= 10; node++) {
     jobs.lose(1)
     jobs.pass('1s')
   }
+
   is(jobs.begin(1), true)
 })
 
 test('if a node is lost before it begins a run, the run gets no extra time to begin', () => {
   const jobs = started({ missedFor: '1h' })
+
   for (const wait of ['30m', '29m']) {
     jobs.pass(wait)
     jobs.lose(1)
   }
+
   jobs.pass('59s')
   is(jobs.get(1).status, 'waiting')
+
   jobs.pass('1s')
   is(jobs.get(1).status, 'missed')
 })
 
 test('if a job is changed, a run that waits for a node uses the new definition', () => {
   const jobs = started({ tag: 'typo' })
+
   jobs.put('a', { tag: 'db' })
   jobs.pass('0s')
   match(jobs.get(1).message, 'labels command, tag db')
+
   jobs.put('a', {})
   jobs.stop(1)
   jobs.pass('0s')
@@ -133,129 +158,163 @@ test('if a job is changed, a run that waits for a node uses the new definition',
 
 test('a run waits for a busy lock until its first deadline, however often it tries', () => {
   const jobs = started({ lock: 'a', missedFor: '1h' })
+
   for (const outcome of [{ status: 'lost' }, { status: 'done', result: null }] as const) {
     jobs.end(1, { ok: false, awaitsLockOn: 2 })
+
     is(jobs.get(1).message, "Waits for the lock 'a'")
+
     jobs.pass('25m')
     jobs.stage.endEffect(jobs.effect(1), outcome)
   }
+
   jobs.end(1, { ok: false, awaitsLockOn: 2 })
   jobs.pass('10m')
+
   const { status, attempt, failures, losses } = jobs.get(1)
   equal([status, attempt, failures, losses], ['missed', 1, 0, 0])
 })
 
 test('if a job is changed while its run waits for a lock, the run starts over', () => {
   const jobs = started({ lock: 'a' })
+
   jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { lock: 'b' })
   is(jobs.begin(1), false)
+
   jobs.fail(1)
   match(jobs.get(1).message, "the lock 'b'")
   is(jobs.begin(1), true)
+
   jobs.end(1)
   is(jobs.get(1).status, 'succeeded')
 })
 
 test('a new schedule or description of a job does not restart a run that waits for a node', () => {
   const jobs = started()
+
   jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { description: 'Backup', every: '1h', retries: 3, keepRuns: 5 })
+
   equal([jobs.get(1).stopAs, jobs.begin(1)], [null, true])
 })
 
 test('changes of a job do not count as lost nodes of its run', () => {
   const jobs = started()
+
   for (const tag of ['1', '2', '3', '4', '5']) {
     jobs.put('a', { tag })
     jobs.pass('0s')
   }
+
   jobs.begin(1)
   jobs.lose(1)
+
   is(jobs.get(1).status, 'waiting')
 })
 
 test('if a node is lost before it begins a run, and no other begins it in time, the run is missed', () => {
   const jobs = started()
+
   jobs.lose(1)
   jobs.pass('1d 1s')
+
   is(jobs.get(1).status, 'missed')
 })
 
 test('if a job is changed, the next attempt of its run uses the new definition', () => {
   const jobs = started({ retries: 1 })
+
   jobs.fail(1)
   jobs.put('a', { retries: 0 })
   jobs.pass('10s')
   jobs.fail(1)
+
   is(jobs.get(1).status, 'failed')
   is(jobs.get(1).attempt, 2)
 })
 
 test('a run that no node can begin in time is missed, and does not begin later', () => {
   const jobs = started({ missedFor: '1h' })
+
   jobs.pass('1h')
+
   is(jobs.get(1).status, 'missed')
   equal(jobs.attempted, [])
 })
 
 test('`missedFor` does not limit a run that has begun', () => {
   const jobs = started({ missedFor: '1h' })
+
   jobs.begin(1)
   jobs.pass('10h')
+
   equal([jobs.get(1).status, jobs.get(1).stopAs], ['running', null])
 })
 
 test('clocks that are set forward do not end a run that waits for a node', () => {
   const jobs = started({ missedFor: '1h' })
+
   jobs.setClocks('forward', '2h')
+
   is(jobs.get(1).status, 'waiting')
 })
 
 test('a run has failed if no node can begin its retry in time', () => {
   const jobs = started({ missedFor: '1h', retries: 1 })
+
   jobs.fail(1)
   jobs.pass('2h')
+
   is(jobs.get(1).status, 'failed')
 })
 
 test('a run that waits for a retry is stopped at once', () => {
   const jobs = started({ retries: 1 })
+
   jobs.fail(1)
   jobs.stop(1)
   equal([jobs.get(1).status, jobs.get(1).message], ['stopped', 'Stopped by ann'])
+
   jobs.pass('1h')
   equal(jobs.attempted, [])
 })
 
 test('a run that has begun counts as stopped only after its node has ended it, and is not retried', () => {
   const jobs = started({ retries: 5 })
+
   jobs.begin(1)
   jobs.stop(1)
   is(jobs.get(1).status, 'running')
+
   jobs.lose(1)
   equal([jobs.get(1).status, jobs.get(1).message], ['stopped', 'Stopped by ann'])
 })
 
 test('a run that still succeeds while it is being stopped counts as succeeded', () => {
   const jobs = started()
+
   jobs.begin(1)
   jobs.stop(1)
   jobs.end(1)
+
   is(jobs.get(1).status, 'succeeded')
 })
 
 test('a node must not begin an attempt that was stopped or lost, or that has an unexpected number', () => {
   const jobs = started()
   const { submit } = jobs.stage
+
   const ask = (attempt: number) => submit.report({ begun: [{ run: 1, attempt, token: 5 }], output: [] }).begun
   equal(ask(2), [])
   equal(ask(0), [])
+
   jobs.lose(1)
   jobs.pass('1s')
   equal(ask(1), [])
   equal(ask(2), [1])
   equal(ask(2), [1], 'The answer may have been lost')
+
   jobs.lose(1)
   jobs.stage.startEffect(jobs.effect(1))
   jobs.stop(1)
@@ -265,6 +324,7 @@ test('a node must not begin an attempt that was stopped or lost, or that has an 
 
 test('the runs of a deleted job end, and leave no record', () => {
   const jobs = started({ overlap: 'allow' })
+
   jobs.end(1)
   jobs.run('a')
   jobs.run('a')
@@ -274,6 +334,7 @@ test('the runs of a deleted job end, and leave no record', () => {
     jobs.runs().map(({ id }) => id),
     [2, 3],
   )
+
   jobs.fail(2)
   jobs.fail(3)
   const { openRuns, specBytes, runs } = jobs.stage.state
@@ -282,6 +343,7 @@ test('the runs of a deleted job end, and leave no record', () => {
 
 test('a job that is deleted and added again does not overlap with its old runs', () => {
   const jobs = started()
+
   jobs.begin(1)
   jobs.remove('a')
   jobs.put('a', {})
@@ -289,6 +351,7 @@ test('a job that is deleted and added again does not overlap with its old runs',
     codeOf(() => jobs.run('a')),
     'not-startable',
   )
+
   jobs.end(1)
   not(codeOf(() => jobs.run('a')))
   is(jobs.stage.state.openRuns, 1)
@@ -296,24 +359,29 @@ test('a job that is deleted and added again does not overlap with its old runs',
 
 test('a run of a deleted job does not count for a new job with the same name', () => {
   const jobs = started()
+
   jobs.begin(1)
   jobs.remove('a')
   jobs.put('a', { overlap: 'queue' })
   jobs.put('next', { after: 'a' })
   jobs.run('a')
   jobs.end(1)
+
   equal([jobs.history('a'), jobs.history('next')], [['00:00 waiting'], []])
   equal([jobs.job('a').lastSuccessMs, jobs.attempted], [null, ['2']])
 })
 
 test('a run whose result is invalid has failed', () => {
   const jobs = started()
+
   jobs.stage.endEffect(jobs.effect(1), { status: 'done', result: null })
+
   equal([jobs.get(1).status, jobs.get(1).exitCode], ['failed', null])
 })
 
 test('each attempt keeps its node, its end and its part of the output', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { retries: 1, retryAfter: '1s' })
   jobs.run('a')
   const summarize = (): unknown =>
@@ -322,28 +390,35 @@ test('each attempt keeps its node, its end and its part of the output', () => {
       endedMs && endedMs - startedMs,
       jobs.output(1).slice(output.start, output.end),
     ])
+
   equal(summarize(), [])
+
   jobs.begin(1, 2)
   jobs.pass('5s')
   jobs.end(1, { ok: false, exitCode: 7, output: 'first' })
   const first = ['1 on 2: failed 7', 5_000, 'first']
   jobs.pass('1m')
   equal(summarize(), [first])
+
   jobs.begin(1, 3)
   equal(summarize(), [first, ['2 on 3: running null', null, '']])
+
   jobs.end(1, { output: 'second' })
   equal(summarize(), [first, ['2 on 3: succeeded 0', 0, 'second']])
 })
 
 test('a run keeps only its last attempts', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { retries: 12, retryAfter: '1s' })
   jobs.run('a')
+
   for (let attempt = 1; attempt <= 13; attempt++) {
     while (jobs.get(1).attempt < attempt) jobs.pass('1m')
     jobs.begin(1)
     jobs.end(1, { ok: false, output: 'x' })
   }
+
   const attempts = listAttempts(jobs.get(1))
   equal([attempts.length, attempts[0]?.attempt, attempts[0]?.output], [11, 3, { start: 2, end: 3 }])
 })

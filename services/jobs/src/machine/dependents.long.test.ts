@@ -9,12 +9,16 @@ const test = suite('many alerts')
 
 test('many failures at once start all alerts', () => {
   const jobs = new Jobs()
-  const [failing, alerts] = [2_000, 100]
+  const failing = 2_000
+  const alerts = 100
+
   for (let alert = 0; alert < alerts; alert++) {
     jobs.put(`alert-${alert}`, { after: '*', on: 'failure', overlap: 'skip' })
   }
+
   for (let job = 0; job < failing; job++) jobs.put(`${job}`, { at: '2026-01-02T00:00:00Z', tag: 'none' })
   jobs.outage('5d')
+
   for (let job = 0; job < failing; job++) equal(jobs.history(`${job}`), ['01-02 00:00 missed'])
   is(jobs.history(`alert-${alerts - 1}`)[0]?.endsWith('waiting'), true)
 })

@@ -20,28 +20,35 @@ function runOnHealthy(jobs: Jobs): unknown[] {
 
 test('a node that left while draining gets runs for `missedFor`, and a lost node gets none', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { nodes: 'every', overlap: 'allow', missedFor: '10m' })
   jobs.stage.setMembers([1, 2])
   equal(runOnHealthy(jobs), [1, 2])
+
   jobs.stage.setDraining(3, true)
   equal(runOnHealthy(jobs), [1, 2, 3])
+
   jobs.pass('10m')
   equal(runOnHealthy(jobs), [1, 2])
 })
 
 test('while a run waits for a draining node, later times still start the dependent jobs', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { nodes: 'every' })
   jobs.put('b', { after: 'a' })
   jobs.stage.setDraining(3, true)
+
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2, 3], 0])
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2], 1])
 })
 
 test('the runs that wait for a draining node leave room for the other nodes', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { nodes: 'every', overlap: 'allow', command: 'x'.repeat(29_000) })
   jobs.stage.setDraining(3, true)
+
   for (let round = 0; round < 40; round++) equal(runOnHealthy(jobs).slice(0, 2), [1, 2])
   ok(jobs.stage.state.openRuns > 10)
   is(runOnHealthy(jobs).length, 2)

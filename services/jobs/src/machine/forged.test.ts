@@ -11,6 +11,7 @@ const forge = (spec: unknown): JobSpec => spec as JobSpec
 
 test('a job with values of wrong types is refused', () => {
   const jobs = new Jobs()
+
   for (const spec of [
     { every: 5 },
     { every: '1'.repeat(100_000) },
@@ -43,15 +44,19 @@ test('a job with values of wrong types is refused', () => {
 
 test('a job is stored as JSON, whatever was submitted', () => {
   const jobs = new Jobs()
+
   jobs.put('a', forge({ command: 'true', env: new Map([['a', 'b']]), input: new Date(0) }))
+
   equal(jobs.job('a').spec, { command: 'true', env: {}, input: '1970-01-01T00:00:00.000Z' })
 })
 
 test('a forged job cannot run or be retried more often than the schema allows', () => {
   const jobs = new Jobs()
+
   jobs.put('often', forge({ every: '0s', overlap: 'allow' }))
   jobs.pass('3s')
   equal(jobs.history('often').length, 3)
+
   jobs.remove('often')
   jobs.put('a', forge({ retries: 1e9, retryAfter: '0s' }))
   const [run] = jobs.run('a') as [number]
@@ -59,11 +64,13 @@ test('a forged job cannot run or be retried more often than the schema allows', 
     jobs.fail(run)
     jobs.pass('1h')
   }
+
   is(jobs.get(run).status, 'failed')
 })
 
 test('an invalid command does not affect other jobs', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *' })
   const { submit } = jobs.stage
   const forged: readonly [keyof typeof submit, unknown][] = [
@@ -78,6 +85,7 @@ test('an invalid command does not affect other jobs', () => {
     ['announce', { labels: 'command' }],
     ['startNext' as never, 'a'],
   ]
+
   for (const [command, input] of forged) {
     try {
       ;(submit[command] as (input: unknown) => unknown)(input)
@@ -85,7 +93,9 @@ test('an invalid command does not affect other jobs', () => {
       // The command may be rejected, or have no effect.
     }
   }
+
   is(jobs.job('a').by.length <= 200, true)
+
   jobs.pass('1h')
   jobs.end(1)
   equal(jobs.history('a'), ['01:00 succeeded'])
@@ -93,9 +103,11 @@ test('an invalid command does not affect other jobs', () => {
 
 test('a report with too many parts is refused, because it would keep every replica busy', () => {
   const jobs = new Jobs()
+
   jobs.put('a', {})
   const [run] = jobs.run('a') as [number]
   ok(jobs.begin(run))
+
   const { token } = jobs.get(run)
   const output = Array.from({ length: 40_000 }, () => ({ run, token: token as number, text: 'x' }))
   for (const forged of [output, new Set(output) as never]) {
@@ -110,8 +122,10 @@ test('a report with too many parts is refused, because it would keep every repli
 test('a deeply nested input is refused, because it could stop the group', () => {
   const nested = (levels: number): unknown => (levels === 0 ? 1 : [nested(levels - 1)])
   const jobs = new Jobs()
+
   jobs.put('a', forge({ input: nested(99) }))
   jobs.stop(jobs.run('a')[0] as number)
+
   is(jobs.history('a').length, 1)
   is(
     codeOf(() => jobs.put('a', forge({ input: nested(498) }))),
@@ -123,6 +137,7 @@ test('a run ends, whatever its outcome contains', () => {
   const jobs = new Jobs()
   jobs.put('a', { overlap: 'allow' })
   const odd = Object.create(null)
+
   for (const outcome of [
     { status: 'done', result: null },
     { status: 'done', result: { ok: odd, message: odd, output: odd, exitCode: odd } },
@@ -135,7 +150,9 @@ test('a run ends, whatever its outcome contains', () => {
 
 test('the number of jobs with `after: *` is limited', () => {
   const jobs = new Jobs()
+
   for (let job = 0; job < 100; job++) jobs.put(`${job}`, { after: '*' })
+
   is(
     codeOf(() => jobs.put('another', { after: '*' })),
     'full',

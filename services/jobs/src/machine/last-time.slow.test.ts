@@ -91,11 +91,13 @@ for (const [name, obstruct] of Object.entries(obstacles)) {
 
 test('it is missed if it passed before the job was added, and alerts only once', () => {
   const jobs = openWithAlert()
+
   jobs.pass('1h 61s')
   for (const description of ['first', 'second']) {
     jobs.put('a', { at, description })
     jobs.pass('1s')
   }
+
   equal([jobs.history('a'), jobs.history('alert').length], [['01:00 missed'], 1])
 })
 
@@ -119,8 +121,10 @@ test('several one-off times wait for an open run, also across a restart', () => 
 test('with `overlap: skip` it is missed, while earlier and expired times are skipped', () => {
   for (const schedule of [{ cron: '*/20 * * * *' }, { every: '20m' }]) {
     const jobs = new Jobs()
+
     jobs.put('a', { ...schedule, expires, overlap: 'skip' })
     jobs.pass('2h')
+
     equal(jobs.history('a'), ['00:20 waiting', '00:40-01:00 skipped', '01:20 missed', '01:40-02:00 skipped'])
   }
 })
@@ -128,8 +132,10 @@ test('with `overlap: skip` it is missed, while earlier and expired times are ski
 test('it is missed if one record stands for it and for earlier times of an outage', () => {
   for (const schedule of [{ cron: '*/20 * * * *' }, { every: '20m' }]) {
     const jobs = new Jobs()
+
     jobs.put('a', { ...schedule, expires })
     jobs.outage('2h')
+
     equal(jobs.history('a'), ['00:20-02:00 missed'])
   }
 })

@@ -21,7 +21,9 @@ function afterOutage(spec: JobSpec): Jobs {
 
 test('missed `once`: one run makes up for all times of an outage', () => {
   const jobs = afterOutage({})
+
   equal(jobs.history('a'), ['02:00-05:10 waiting'])
+
   jobs.end(1)
   jobs.pass('50m')
   equal(jobs.history('a'), ['02:00-05:10 succeeded', '06:00 waiting'])
@@ -29,14 +31,18 @@ test('missed `once`: one run makes up for all times of an outage', () => {
 
 test('missed `skip`: the history says which times were missed', () => {
   const jobs = afterOutage({ missed: 'skip' })
+
   jobs.pass('50m')
+
   equal(jobs.history('a'), ['02:00-05:10 missed', '06:00 waiting'])
 })
 
 test('missed `skip`: a run that is less than a minute late is on time', () => {
   const jobs = new Jobs('2026-01-01T01:30:00Z')
+
   jobs.put('a', { cron: '0 * * * *', missed: 'skip' })
   jobs.outage('30m 50s')
+
   equal(jobs.history('a'), ['02:00 waiting'])
 })
 
@@ -51,9 +57,11 @@ test('after a short outage, a job of every second has no run with `skip`, and on
         ['once', 'waiting'],
       ] as const) {
         const jobs = new Jobs()
+
         jobs.put('a', { ...schedule, missed, overlap: 'allow' })
         jobs.outage(outage)
         jobs.pass('1s')
+
         equal(jobs.history('a'), [`00:00:01-${until} ${status}`, `${next} waiting`])
       }
     }
@@ -62,7 +70,9 @@ test('after a short outage, a job of every second has no run with `skip`, and on
 
 test('missed `all`: each time gets its run, one after the other', () => {
   const jobs = afterOutage({ missed: 'all' })
+
   equal(jobs.attempted, ['1'])
+
   for (const run of [1, 2, 3, 4]) jobs.end(run)
   equal(jobs.history('a'), ['02:00 succeeded', '03:00 succeeded', '04:00 succeeded', '05:00 succeeded'])
 })
@@ -74,15 +84,19 @@ test('missed `all`: runs that may overlap begin at the same time', () => {
 
 test('times that were missed longer ago than `missedFor` get no run', () => {
   const all = afterOutage({ missed: 'all', missedFor: '2h' })
+
   equal(all.history('a'), ['02:00-03:10 missed', '04:00 waiting', '05:00 waiting'])
+
   const once = afterOutage({ missedFor: '2h' })
   equal(once.history('a'), ['02:00-03:10 missed', '04:00-05:10 waiting'])
 })
 
 test('a job that runs each second does not start millions of runs after a long outage', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '* * * * * *', missed: 'all', missedFor: '30d' })
   jobs.outage('30d')
+
   is(jobs.stage.state.openRuns, 1000)
   equal(jobs.history('a').slice(-2), ['00:16:41-01-30 23:59 missed', '01-30 23:59:01-01-31 00:00 skipped'])
 })
@@ -101,8 +115,10 @@ function busy(spec: JobSpec): Jobs {
 
 test('overlap `skip`: no run begins while another one has not ended', () => {
   const jobs = busy({})
+
   jobs.end(1)
   jobs.pass('1h')
+
   equal(jobs.history('a'), ['01:00 succeeded', '02:00-03:00 skipped', '04:00 waiting'])
   match(jobs.get(2).message, /^Run 1 has not finished\. .*overlap$/)
 })
@@ -113,39 +129,48 @@ test('overlap `allow`: runs begin in time, even if others have not ended', () =>
 
 test('overlap `allow`: runs beyond the limit wait, and none is skipped', () => {
   const jobs = new Jobs()
+
   jobs.put('failing', {})
   jobs.put('alert', { after: 'failing', on: 'failure' })
   for (let run = 0; run < 3 * concurrencyMax; run++) jobs.fail(jobs.run('failing')[0] as number)
   is(jobs.stage.state.openRuns, 3 * concurrencyMax)
   is(jobs.attempted.length, concurrencyMax)
+
   for (let run = 0; run < 3 * concurrencyMax; run++) jobs.end(Number(jobs.attempted[0]))
   is(jobs.stage.state.openRuns, 0)
 })
 
 test('overlap `allow`: runs that hang on one node do not delay those on others', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { nodes: 'every', overlap: 'allow' })
+
   for (let time = 0; time <= concurrencyMax; time++) {
     const [, two, three] = jobs.run('a') as [number, number, number]
     jobs.end(two)
     jobs.end(three)
   }
+
   equal([jobs.stage.state.openRuns, jobs.attempted.length], [concurrencyMax + 1, concurrencyMax])
 })
 
 test('overlap `queue`: one run waits for the end of the present one', () => {
   const jobs = busy({ overlap: 'queue' })
+
   equal(jobs.history('a'), ['01:00 running', '02:00 waiting', '03:00 skipped'])
   equal(jobs.attempted, ['1'])
+
   jobs.end(1)
   equal(jobs.attempted, ['2'])
 })
 
 test('a waiting run begins when the job is changed so that its runs may overlap', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { overlap: 'queue' })
   const runs = [...jobs.run('a'), ...jobs.run('a')]
   jobs.put('a', { overlap: 'allow' })
+
   equal(
     runs.map((run) => jobs.get(run).attempt),
     [1, 1],
@@ -154,8 +179,10 @@ test('a waiting run begins when the job is changed so that its runs may overlap'
 
 test('overlap `replace`: the next run begins once the present one has been ended', () => {
   const jobs = busy({ overlap: 'replace' })
+
   equal(jobs.attempted, ['1'])
   is(jobs.get(1).message, 'Replaced by run 2')
+
   jobs.end(1, { ok: false, exitCode: 143 })
   equal(jobs.history('a'), ['01:00 stopped', '02:00 stopped', '03:00 waiting'])
   equal(jobs.attempted, ['3'])
@@ -163,34 +190,42 @@ test('overlap `replace`: the next run begins once the present one has been ended
 
 test('a run that makes up for an outage waits for the end of the present run, and is not skipped', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', whenLost: 'fail' })
   jobs.pass('1h 30m')
   jobs.begin(1)
   jobs.outage('3h')
   jobs.lose(1)
+
   equal(jobs.history('a'), ['01:00 lost', '02:00-04:30 waiting'])
   equal(jobs.attempted, ['2'])
 })
 
 test('missed `all`: times at which no node could run the job get their runs later', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', missed: 'all', tag: 'db' })
   jobs.pass('2h')
   for (const run of [1, 2]) jobs.end(run)
+
   equal(jobs.history('a'), ['01:00 succeeded', '02:00 succeeded'])
 })
 
 test('missed `all`: a time that was due before the present run began is not skipped', () => {
   const run = { dueMs: 20_000, cause: { type: 'schedule' } } as const
+
   const decide = (startedMs: number) =>
     decideWhenBusy(policyOf({ missed: 'all' }), run, [{ startedMs } as Run], 22_000)
+
   equal([19_000, 21_000].map(decide), ['skip', 'wait'])
 })
 
 test('the limit of open runs is lower for a job with a large spec', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { command: 'x'.repeat(50_000), overlap: 'allow' })
   for (let run = 0; run < 20; run++) jobs.run('a')
+
   is(
     codeOf(() => jobs.run('a')),
     'not-startable',
@@ -199,8 +234,10 @@ test('the limit of open runs is lower for a job with a large spec', () => {
 
 test('a job with many open runs leaves room for the runs of other jobs', () => {
   const state = { ...initialState(), settings: defaultSettings } as Draft
+
   for (let id = 1; id <= 200; id++) saveRun(state, { id, job: 'many', endedMs: null, account: null } as Run)
   state.openRuns = 45_000
+
   equal(
     ['many', 'none'].map((name) => isFull(state, { name, spec: {} } as Job)),
     [true, false],
@@ -218,6 +255,7 @@ test('a busy job cannot be started by hand, and the refusal leaves no record in 
 
 test('a job for every node has a run on each node that can run it, and `overlap` applies to each node', () => {
   const jobs = new Jobs()
+
   jobs.stage.from(3).announce({ labels: [], host: 'host3' })
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
   jobs.pass('1h')
@@ -225,6 +263,7 @@ test('a job for every node has a run on each node that can run it, and `overlap`
     jobs.runs().map(({ target }) => target),
     [1, 2],
   )
+
   jobs.end(2)
   jobs.pass('1h')
   equal(jobs.history('a'), ['01:00 waiting', '01:00 succeeded', '02:00 skipped', '02:00 waiting'])
@@ -232,8 +271,10 @@ test('a job for every node has a run on each node that can run it, and `overlap`
 
 test('a job for every node is missed if no node can run it', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', nodes: 'every', tag: 'db' })
   jobs.pass('1h')
+
   equal(jobs.history('a'), ['01:00 missed'])
 })
 

@@ -72,15 +72,18 @@ function play(seed: number, look: (jobs: Jobs, step: number) => void): Jobs {
   const random = new Random(seed)
   const jobs = new Jobs()
   for (const [name, spec] of Object.entries(hourly)) jobs.put(name, { ...spec, cron, keepRuns: 1_000 })
+
   for (let step = 0; step < steps; step++) {
     try {
       random.pick(acts)(jobs, random)
     } catch (error) {
       if (!(error instanceof Rejection)) throw error
     }
+
     jobs.pass('0s')
     look(jobs, step)
   }
+
   return jobs
 }
 
@@ -94,15 +97,20 @@ function assertOrderly(played: Jobs, when: string): void {
   const { stage } = played
   const { jobs, openRuns, specBytes } = stage.state
   const records = played.runs()
+
   const open = records.filter(isOpen)
   equal(openRuns, open.length, when)
   equal(specBytes, sum([...jobs].map(([, { spec }]) => estimateSpecBytes(spec))), when)
+
   const attempted = open.filter(({ attempt, nextAttemptMs }) => attempt > 0 && nextAttemptMs === null)
   equal(new Set(stage.effects), new Set(attempted.map(effectKey)), when)
+
   for (const [name, job] of jobs) {
     const own = open.filter((run) => run.job === name)
     const begun = own.filter((run) => !isQueued(run))
+
     const { concurrency } = policyOf(job.spec)
+
     for (const run of begun) {
       ok(begun.filter((other) => canShareNode(run, other)).length <= concurrency, `${when}: ${name} overlaps`)
     }
@@ -122,8 +130,10 @@ const covers = ({ dueMs, untilMs }: Run, timeMs: number): boolean =>
 function assertComplete(jobs: Jobs, name: string, when: string): void {
   const { lastDueMs } = jobs.job(name)
   const scheduled = jobs.runs().filter(({ job, cause }) => job === name && cause.type === 'schedule')
+
   for (const timeMs of nextCronTimes(cron, { after: startMs, max: 1_000 })) {
     if (timeMs > lastDueMs) return
+
     const records = scheduled.filter((run) => covers(run, timeMs))
     const targets = new Set(records.map(({ target }) => target))
     ok(

@@ -10,6 +10,7 @@ const test = suite('schedules')
 /** Returns the times at which a job is due. It is added at `start`, and watched for `duration`. */
 function timesOf(spec: JobSpec, start: string, duration: string): string[] {
   const jobs = new Jobs(start)
+
   // No node begins the runs, so they keep waiting. `overlap` lets several runs wait at the same time, and
   // `missedFor` lets them wait until the end of the test.
   jobs.put('a', { overlap: 'allow', missedFor: '3000d', ...spec })
@@ -39,7 +40,9 @@ test('when Berlin sets its clocks back, a job due in the repeated hour runs only
 
 test('a job that runs every half an hour does so even while Berlin changes its clocks', () => {
   const spec = { cron: '*/30 * * * *', timeZone: 'Europe/Berlin' }
+
   const halfHours = ['00:30', '01:00', '01:30', '02:00', '02:30', '03:00']
+
   equal(timesOf(spec, '2026-03-29T00:00:00Z', '3h'), halfHours)
   equal(timesOf(spec, '2026-10-25T00:00:00Z', '3h'), halfHours)
 })
@@ -54,10 +57,12 @@ test('`every` counts from the time at which the job was added, and does not drif
 
 test('with `every`, a late run does not delay later runs, and no run is repeated', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { every: '20m', overlap: 'allow' })
   jobs.outage('20m 30s')
   jobs.pass('20m')
   equal(jobs.history('a'), ['00:20 waiting', '00:40 waiting'])
+
   jobs.outage('1h')
   jobs.pass('20m')
   equal(jobs.history('a').slice(2), ['01:00-01:40:30 waiting', '02:00 waiting'])
@@ -74,6 +79,7 @@ test('a job whose `at` was during an outage runs after it, unless `missed` is `s
     jobs.outage('4h')
     return jobs.history('a')
   }
+
   equal(afterOutage({}), ['02:00 waiting'])
   equal(afterOutage({ missed: 'skip' }), ['02:00 missed'])
 })
@@ -85,32 +91,39 @@ test('a job with `at` is missed if it is added more than a minute after its time
 
 test('no run is repeated when clocks are set back by an hour', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '*/20 * * * *', overlap: 'allow' })
   jobs.pass('50m')
   jobs.setClocks('back', '1h')
   jobs.pass('1h 10m')
+
   equal(jobs.history('a'), ['00:20 waiting', '00:40 waiting', '01:00 waiting'])
 })
 
 test('when clocks are set forward by an hour, one run makes up for all times in that hour', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '*/20 * * * *', overlap: 'allow' })
   jobs.pass('30m')
   jobs.setClocks('forward', '1h')
   jobs.pass('10m')
+
   equal(jobs.history('a'), ['00:20 waiting', '00:40-01:30 waiting', '01:40 waiting'])
 })
 
 test('a changed `every` counts from the change, and other changes do not affect the schedule', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { every: '1h', overlap: 'allow' })
   jobs.pass('40m')
   jobs.put('a', { every: '1h', overlap: 'allow', description: 'The same schedule' })
   jobs.pass('20m')
   equal(jobs.history('a'), ['01:00 waiting'])
+
   jobs.put('a', { every: '30m', overlap: 'allow' })
   jobs.pass('30m')
   equal(jobs.history('a'), ['01:00 waiting', '01:30 waiting'])
+
   jobs.put('a', {})
   jobs.pass('1d')
   is(jobs.history('a').length, 2)
@@ -118,20 +131,24 @@ test('a changed `every` counts from the change, and other changes do not affect 
 
 test('a schedule that changes after the clocks were set back does not repeat a time', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', overlap: 'allow' })
   jobs.pass('1h 5m')
   jobs.setClocks('back', '30m')
   jobs.put('a', { cron: '0 0-12 * * *', overlap: 'allow' })
   jobs.pass('1h')
+
   equal(jobs.history('a'), ['01:00 waiting'])
 })
 
 test('a paused job begins no runs, except by hand', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *' })
   jobs.pause('a')
   jobs.pass('3h 30m')
   equal(jobs.history('a'), ['01:00-03:00 skipped'])
+
   jobs.end(jobs.run('a')[0] as number)
   jobs.pause('a', false)
   jobs.pass('30m')
@@ -140,21 +157,25 @@ test('a paused job begins no runs, except by hand', () => {
 
 test('a run does not begin if its job is paused during the delay', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', delay: '50m' })
   jobs.pass('1h')
   jobs.pause('a')
   jobs.pass('50m')
+
   equal(jobs.history('a'), ['01:00 skipped'])
 })
 
 test('a run that waits for a node does not begin once its job is paused or has expired', () => {
   const jobs = new Jobs()
+
   jobs.put('paused', { at: '2026-01-01T01:00:00Z' })
   jobs.put('expired', { at: '2026-01-01T01:00:00Z', expires: '2026-01-01T01:30:00Z' })
   jobs.pass('1h')
   jobs.pause('paused')
   jobs.pass('1h')
   equal([jobs.begin(1), jobs.begin(2)], [false, false])
+
   for (const run of [1, 2]) jobs.stage.endEffect(jobs.effect(run), { status: 'stopped' })
   jobs.pass('0s')
   equal([jobs.history('paused'), jobs.history('expired')], [['01:00 missed'], ['01:00 missed']])
@@ -162,8 +183,10 @@ test('a run that waits for a node does not begin once its job is paused or has e
 
 test('an expired job begins no runs', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', expires: '2026-01-01T02:30:00Z', overlap: 'allow' })
   jobs.pass('5h')
+
   equal(jobs.history('a'), ['01:00 waiting', '02:00 waiting', '03:00-05:00 skipped'])
   is(
     codeOf(() => jobs.run('a')),
@@ -173,18 +196,21 @@ test('an expired job begins no runs', () => {
 
 test('a run begins at a random time within its delay', () => {
   const jobs = new Jobs()
+
   for (let job = 0; job < 50; job++) jobs.put(`${job}`, { cron: '0 1 * * *', delay: '10m' })
   jobs.pass('1h')
   const delays = jobs.runs().map(({ nextAttemptMs, dueMs }) => (nextAttemptMs as number) - dueMs)
   ok(delays.every((ms) => ms > 0 && ms < 600_000))
   ok(new Set(delays).size > 40)
   is(jobs.attempted.length, 0)
+
   jobs.pass('10m')
   is(jobs.attempted.length, 50)
 })
 
 test('writing the same schedule in another way neither repeats nor shifts a run', () => {
   const jobs = new Jobs()
+
   jobs.put('once', { at: '2026-01-01T00:30:00Z' })
   jobs.put('hourly', { every: '1h' })
   jobs.pass('30m 10s')
@@ -192,6 +218,7 @@ test('writing the same schedule in another way neither repeats nor shifts a run'
   jobs.put('once', { at: '2026-01-01T00:30:00+00:00' })
   jobs.put('hourly', { every: '60m' })
   jobs.pass('31m')
+
   equal([jobs.history('once'), jobs.history('hourly')], [['00:30 succeeded'], ['01:00 waiting']])
 })
 

@@ -24,11 +24,13 @@ const put = ({ stage }: Jobs, name: string, spec: JobSpec = {}, by = 'greedy') =
 
 test('a client can store only its share of jobs and of their size', () => {
   const jobs = openJobs()
+
   for (let count = 0; count < share.jobs; count++) put(jobs, `job${count}`)
   is(
     codeOf(() => put(jobs, 'more')),
     'full',
   )
+
   put(jobs, 'job0', { retries: 1 })
   put(jobs, 'job1', { retries: 1 }, 'modest')
   put(jobs, 'more')
@@ -43,15 +45,18 @@ test('a client can schedule only its share of runs per minute', () => {
     const jobs = new Jobs()
     const tryPut = (name: string, spec: JobSpec = often, by?: string) =>
       codeOf(() => put(jobs, name, spec, by))
+
     for (let count = 0; count < 100; count++) put(jobs, `job${count}`, often)
     put(jobs, 'manual')
     jobs.pause('job0')
     equal([tryPut('new'), tryPut('manual')], ['full', 'full'])
     equal([tryPut('job0', { ...often, retries: 1 }), tryPut('foreign', often, 'modest')], [null, null])
     is(tryPut('foreign', { ...often, retries: 1 }), 'full')
+
     jobs.remove('job0')
     equal([tryPut('a'), tryPut('b')], [null, 'full'])
     equal([tryPut('a', { every: '2s' }), tryPut('b', { every: '2s' })], [null, null])
+
     jobs.stage.submit.$settings({ runsPerMinutePerClientMax: 6_060 })
     equal([tryPut('c'), tryPut('d')], [null, 'full'])
   }
@@ -59,12 +64,14 @@ test('a client can schedule only its share of runs per minute', () => {
 
 test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
   const jobs = openJobs()
+
   for (const name of ['a', 'b']) put(jobs, name, { overlap: 'allow' })
   put(jobs, 'other', {}, 'modest')
   const [first = 0] = Array.from({ length: launchedShare }, () => jobs.run('a')).flat()
   const [next = 0, last = 0, other = 0] = ['b', 'b', 'other'].flatMap(jobs.run)
   const attempts = () => [next, last, other].map((run) => jobs.get(run).attempt)
   equal(attempts(), [0, 0, 1])
+
   jobs.end(first)
   equal(attempts(), [1, 0, 1])
 })
@@ -72,10 +79,12 @@ test("runs beyond a client's places wait for its other runs, and the runs of oth
 test('a client can have only its share of open runs, even with the jobs of others', () => {
   const jobs = openJobs()
   const start = (name: string, by = 'greedy') => jobs.stage.submit.run({ name, by, hasShare: true })
+
   for (let job = 0; job < share.openRuns / 50; job++) {
     jobs.put(`job${job}`, { overlap: 'allow' })
     for (let run = 0; run < 50; run++) start(`job${job}`)
   }
+
   equal([codeOf(() => start('job0')), codeOf(() => start('job0', 'modest'))], ['not-startable', null])
 })
 
@@ -86,6 +95,7 @@ test('a client with too much output loses its own oldest output, and its account
     jobs.end(run, { output })
     return run
   }
+
   jobs.put('other', {})
   put(jobs, 'loud', { keepRuns: 1_000 })
   const other = finish('other', 'kept')
@@ -96,6 +106,7 @@ test('a client with too much output loses its own oldest output, and its account
     [other, ...runs.slice(0, 2)].map((run) => jobs.output(run).length),
     [4, 0, outputSizeMax],
   )
+
   const [open = 0] = jobs.run('loud')
   jobs.remove('loud')
   jobs.pass('1m')
@@ -105,13 +116,16 @@ test('a client with too much output loses its own oldest output, and its account
 
 test('a client with too many ended runs loses its own oldest ones', () => {
   const jobs = openJobs()
+
   jobs.put('other', {})
   jobs.stop(jobs.run('other')[0] as number)
+
   for (let count = 0; count <= share.endedRuns; count++) {
     const name = `job${Math.floor(count / 50)}`
     if (count % 50 === 0) put(jobs, name, { keepRuns: 50 })
     jobs.end(jobs.run(name)[0] as number)
   }
+
   equal(
     [1, 2, 3].map((run) => jobs.get(run)?.job),
     ['other', undefined, 'job0'],
@@ -120,9 +134,11 @@ test('a client with too many ended runs loses its own oldest ones', () => {
 
 test('limits that are lowered below what is in use refuse new jobs and runs, and keep the old ones', () => {
   const jobs = openJobs()
+
   for (const name of ['a', 'b', 'c']) put(jobs, name)
   for (const name of ['a', 'b']) jobs.run(name)
   jobs.stage.submit.$settings({ jobsMax: 1, openRunsMax: 1, specBytesMax: 1 })
+
   equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'not-startable'])
   is(put(jobs, 'a', { command: 'ls' }).changed, true)
   equal([jobs.stage.state.jobs.size, jobs.stage.state.openRuns], [3, 2])

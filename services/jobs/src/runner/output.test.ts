@@ -22,6 +22,7 @@ test('positions count every character, whether an application, its node or the g
     const application = new Output()
     const node = new Output()
     let written = ''
+
     for (const letter of 'abcdefghij') {
       written += letter.repeat(length)
       application.add(letter.repeat(length))
@@ -29,8 +30,10 @@ test('positions count every character, whether an application, its node or the g
       node.add(text, omitted)
       report(node.take(16_000))
     }
+
     const { text, omitted } = node.take(outputSizeMax)
     jobs.end(1, { output: text, omitted })
+
     const kept = written.slice(-outputSizeMax)
     equal(jobs.get(1).output, { start: written.length - kept.length, end: written.length })
     is(jobs.output(1), kept)
@@ -39,7 +42,9 @@ test('positions count every character, whether an application, its node or the g
 
 test('a forged number of omitted characters is ignored', () => {
   const { jobs, report } = start()
+
   for (const omitted of [-1, 0.5, 1e15, '7', null]) report({ text: 'x', omitted: omitted as number })
+
   equal([jobs.get(1).output, jobs.output(1)], [{ start: 0, end: 5 }, 'xxxxx'])
 })
 

@@ -23,12 +23,14 @@ class Group {
 
   async open(): Promise<void> {
     const network = new MemoryNetwork({ nodes })
+
     for (const nodeid of nodes) {
       const transport = network.node(nodeid)
       const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
       runJobs(replica, { kinds: ['command'], liveTags: (use) => this.setTags.push(use) })
       this.#replicas.push(replica)
     }
+
     await waitUntil(() => this.#replica.state.nodes.size === nodes.length)
   }
 
@@ -63,15 +65,19 @@ class Group {
 }
 
 const test = suite<{ group: Group }>('placement')
+
 test.before(async (context) => {
   context.group = new Group()
   await context.group.open()
 })
+
 test.after(({ group }) => group.close())
 
 test('idle nodes take turns', async ({ group }) => {
   const used = []
+
   for (const _ of nodes) used.push((await group.ended(await group.start({ command: 'true' }))).node)
+
   equal(used.sort(), nodes)
 })
 
@@ -81,8 +87,10 @@ test('a run follows its tag, even if the tag moves just as the run is assigned',
     for (const [place, set] of group.setTags.entries()) set(place + 1 === nodeid ? ['primary'] : [])
   }
   const waiting = await group.start(spec)
+
   moveTo(1)
   equal((await group.ended(waiting)).node, 1)
+
   group.atNextRun(() => moveTo(2))
   const { node, status } = await group.ended(await group.start(spec))
   equal([node, status], [2, 'succeeded'])
@@ -92,10 +100,12 @@ test('a retry goes to another node, even if it is the turn of the node that has 
   group,
 }) => {
   const run = await group.start({ command: 'false', retries: 1, retryAfter: '2s' })
+
   await waitUntil(() => group.get(run).failures > 0)
   const { node } = group.get(run)
   for (const _ of nodes.slice(1)) await group.ended(await group.start({ command: 'true' }))
   const retry = await group.ended(run)
+
   equal([retry.attempt, retry.node === node], [2, false])
 })
 

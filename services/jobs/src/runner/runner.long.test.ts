@@ -37,12 +37,14 @@ const test = suite<Context>('runner')
 
 test.before(async (context) => {
   const network = new MemoryNetwork({ nodes: [1] })
+
   context.replica = await openReplica({
     machine: jobs,
     group: 'jobs',
     transport: network.node(1),
     voters: [1],
   })
+
   await context.replica.ready()
   context.locks = new Map()
   context.lockFreed = Promise.resolve()
@@ -53,12 +55,14 @@ test.before(async (context) => {
     const release = (): void => void context.locks.delete(lock)
     return { token: 7, signal: lost.signal, expiresAtNs: () => 2n ** 63n, release }
   }
+
   context.applications = runJobs(context.replica, {
     kinds: ['command', 'request', 'handler'],
     holdLock,
     pageUrl: () => 'https://proxy.example/quorate/',
   })
 })
+
 test.after(({ replica }) => replica.close())
 
 /** Starts a job. Returns the id of its run. */
@@ -83,11 +87,13 @@ const runOnce = async (context: Context, spec: JobSpec) => ended(context, await 
 test('a command has the environment and directory of its job, and its stdout and stderr are kept', async (context) => {
   const command =
     'echo "$QUORATE_JOB $QUORATE_RUN $QUORATE_ATTEMPT $WHO"; echo "$QUORATE_RUN_TOKEN"; pwd >&2; exit 3'
+
   const { job, id, token, status, exitCode, message, text } = await runOnce(context, {
     command,
     directory: '/usr',
     env: { WHO: 'mä' },
   })
+
   equal([status, exitCode, message], ['failed', 3, 'Exit code 3'])
   is(text, `${job} ${id} 1 mä\n${token}\n/usr\n`)
 })
@@ -100,12 +106,15 @@ test('a command does not see the secrets of the service', async (context) => {
   process.env['QUORATE_TOKEN'] = 'secret'
   const { text } = await runOnce(context, { command: 'env' })
   delete process.env['QUORATE_TOKEN']
+
   is(text.includes('secret'), false)
 })
 
 test('limits apply to a command', async (context) => {
   const limits = { cpu: '7s', memoryMb: 1_000, nice: 5 }
+
   const { text } = await runOnce(context, { command: 'ulimit -t; ulimit -v; nice', limits })
+
   is(text, `7\n1024000\n${Math.min(getPriority() + limits.nice, 19)}\n`)
   // The programs that apply the limits need not be in the PATH of the job.
   is((await runOnce(context, { command: 'echo done', env: { PATH: '/nowhere' }, limits })).text, 'done\n')
@@ -123,8 +132,11 @@ function hasEnded(pid: string): boolean {
 test('stopping a run also ends all processes that it has started', async (context) => {
   const id = await start(context, { command: 'sleep 1000 & echo $!; setsid sleep 1000 & echo $!; wait' })
   const pids = await waitUntil(() => /^(\d+)\n(\d+)\n$/.exec(printed(context, id))?.slice(1))
+
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
+
   is((await ended(context, id)).status, 'stopped')
+
   await waitUntil(() => pids.every(hasEnded))
 })
 
@@ -135,7 +147,9 @@ test('a run ends when its time is over', async (context) => {
 
 test('a command that was ended early has not succeeded, even if its exit code is 0', async (context) => {
   const command = 'trap "exit 0" TERM; echo begun; while :; do sleep 0.01; done'
+
   is((await runOnce(context, { command, timeout: '1s' })).status, 'timed-out')
+
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
   await waitUntil(() => printed(context, id) === 'begun\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
@@ -145,21 +159,26 @@ test('a command that was ended early has not succeeded, even if its exit code is
 test('a run is repeated if the helper process that started its command is killed', async (context) => {
   // The parent of the shell is the helper process.
   const command = 'test "$QUORATE_ATTEMPT" = 2 || { kill -KILL $PPID; sleep 1000; }'
+
   const { status, attempt } = await runOnce(context, { command })
+
   equal([status, attempt], ['succeeded', 2])
 })
 
 test('a run that loses its lock ends, and counts as lost', async (context) => {
   const command = 'echo $QUORATE_LOCK_TOKEN; sleep 1000'
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
+
   await waitUntil(() => printed(context, id) === '7\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   const { status, message } = await ended(context, id)
+
   equal([status, message, context.locks.size], ['lost', 'The lock is lost', 0])
 })
 
 test('a run is repeated if its node is cut off while it waits for a lock', async (context) => {
   let cutOff = (_: Error): void => {}
+
   context.lockFreed = new Promise((_, reject) => {
     cutOff = reject
   })
@@ -168,6 +187,7 @@ test('a run is repeated if its node is cut off while it waits for a lock', async
   context.lockFreed = Promise.resolve()
   cutOff(new Error('This node was cut off'))
   const { status, attempt } = await ended(context, id)
+
   equal([status, attempt], ['succeeded', 2])
 })
 
@@ -180,11 +200,13 @@ test('an endless output is reported in small parts, with pauses between them', a
     // Omitted characters move the start beyond the last end.
     (end, before) => sizes.push(end - Math.max(before, find(context, id).output.start)),
   )
+
   await waitUntil(() => sizes.length > 3)
   const tookMs = performance.now() - begunAtMs
   stop()
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
   await ended(context, id)
+
   ok(Math.max(...sizes) < 17_000, `${sizes}`)
   ok(tookMs > 3 * 490, `${tookMs}`)
 })
@@ -197,10 +219,12 @@ test('closing an output returns its unreported text, and sends no empty report',
   }
   const reports = new Reports({ submit: { report } } as never)
   const output = reports.open({ run: 1, token: 1 })
+
   output.add('reported')
   await waitUntil(() => sent.length === 1)
   output.add('returned')
   is((await reports.close(output)).text, 'returned')
+
   // Longer than the time between two reports.
   await sleep(700)
   equal(sent, [[{ run: 1, token: 1, text: 'reported', omitted: 0 }]])
@@ -214,9 +238,11 @@ test('in an outage, the result of an attempt does not wait until its output is r
   }
   const reports = new Reports({ submit: { report } } as never)
   const output = reports.open({ run: 1, token: 1 })
+
   output.add('reported')
   await waitUntil(() => isSent)
   output.add('returned')
+
   // Less than the time after which an attempt loses its lease.
   is((await Promise.race([reports.close(output), sleep(4_000)]))?.text, 'returned')
 })
@@ -230,12 +256,14 @@ test('a node refuses what its configuration does not permit, even if the group a
     { command: 'id', directory: 7 as never },
     { command: 'id\0 -u' },
   ]
+
   // Forge the labels of this node, as a hostile member of the group could.
   replica.setLabels(['command', 'user daemon', 'tag ssd', 'user nobody; id'])
   for (const spec of refused) {
     const { status, text, message } = await runOnce(context, spec)
     equal([status, text], ['failed', ''], message)
   }
+
   replica.setLabels(replica.state.nodes.get('1')?.labels ?? [])
 })
 
@@ -251,6 +279,7 @@ async function withServer(
     response.writeHead(status, { connection: 'close' }).end('thanks')
     return { request, body }
   })
+
   await use(`http://127.0.0.1:${(server.address() as AddressInfo).port}/hook`)
   server.close()
   return received
@@ -263,8 +292,10 @@ test('a request has the fencing token, and its body names the job that is due', 
     equal([run.status, text], ['succeeded', 'thanks'])
     last = run
   })
+
   const { method, headers } = request
   equal([method, headers['x-a'], headers['quorate-run-token']], ['POST', 'b', `${last?.token}`])
+
   const { text, job, run } = JSON.parse(body)
   equal([text, job, run], [`The job ${last?.job} is due`, last?.job, last?.id])
 })
@@ -279,14 +310,18 @@ function writeSecret(name: string, content: string | Uint8Array): string {
 test('a command and a request take secrets from files, which do not enter the state', async (context) => {
   const password = writeSecret('password', 'hunter2 ä\n')
   const command = 'printf %s "$PASSWORD" | base64'
+
   const { text } = await runOnce(context, { command, envFiles: { PASSWORD: password } })
   is(Buffer.from(text, 'base64').toString(), 'hunter2 ä')
+
   const { request } = await withServer(200, async (url) => {
     const urlFile = writeSecret('url', `${url}/hunter2\n`)
     const headerFiles = { authorization: writeSecret('header', 'Bearer hunter2\r\n') }
     is((await runOnce(context, { request: { urlFile, headerFiles } })).status, 'succeeded')
   })
+
   equal([request.url, request.headers.authorization], ['/hook/hunter2', 'Bearer hunter2'])
+
   const { jobs, runs } = context.replica.state
   is(JSON.stringify([...jobs, ...runs]).includes('hunter2'), false)
 })
@@ -303,6 +338,7 @@ test('a file that is no fit secret fails the run, and the message does not quote
     [{ request: { urlFile: writeSecret('ftp', 'ftp://hunter2') } }, /must contain a URL/],
     [{ request: { url: 'http://127.0.0.1:1', headerFiles } }, /Invalid character/],
   ]
+
   for (const [spec, expected] of unfit) {
     const { status, text, message } = await runOnce(context, spec)
     equal([status, text, message.includes('hunter2')], ['failed', '', false])
@@ -327,13 +363,16 @@ test('the server receives the body of a request that the job wants in chunks', a
 
 test('a request fails if the server answers with an error, or cannot be reached', async (context) => {
   let gone = ''
+
   await withServer(503, async (url) => {
     const { status, text, message } = await runOnce(context, { request: { url } })
     equal([status, text, message], ['failed', 'thanks', 'The response has the status 503'])
     gone = url
   })
+
   const { status, message } = await runOnce(context, { request: { url: gone, method: 'GET' } })
   equal([status, message.startsWith('connect ECONNREFUSED')], ['failed', true])
+
   const encrypted = await runOnce(context, { request: { url: gone.replace('http:', 'HTTPS:') } })
   match(encrypted.message, /^connect ECONNREFUSED/)
 })
@@ -341,12 +380,14 @@ test('a request fails if the server answers with an error, or cannot be reached'
 test('a request fails with a reason if its host has several addresses, and all refuse the connection', async (context) => {
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
+
   Object.assign(dns, {
     lookup: (_host: string, _options: object, found: (error: null, all: typeof addresses) => void) =>
       found(null, addresses),
   })
   const { message } = await runOnce(context, { request: { url: 'http://host.example:1' } })
   Object.assign(dns, { lookup })
+
   match(message, /^connect ECONNREFUSED 127/)
 })
 
@@ -374,8 +415,10 @@ test('a request reads a long answer to its end, and keeps the end', async (conte
 
 test('a request has not succeeded if a long answer breaks off, or does not end in time', async (context) => {
   const broken = await requestTo(context, (_, response) => response.write(longText, () => response.destroy()))
+
   is(broken.status, 'failed')
   match(broken.message, /^The response with the status 200 broke off/)
+
   const endless = await requestTo(context, (_, response) => response.write(longText), { timeout: '200ms' })
   is(endless.status, 'timed-out')
 })
@@ -400,22 +443,28 @@ function connect({ applications }: Context): {
     stop: (run) => stopped.push(run),
     reconnect: () => {},
   })
+
   return { given, stopped, disconnect }
 }
 
 test('an application performs a run', async (context) => {
   const id = await start(context, { handler: 'mail', input: { to: 'ann' } })
+
   is(find(context, id).status, 'waiting')
+
   const { given, disconnect } = connect(context)
   const { run, token, input } = await waitUntil(() => given[0])
   equal([run, input], [id, { to: 'ann' }])
   is(await context.applications.renew(claim(id, token - 1)), null)
+
   const lease = await context.applications.renew(claim(id, token))
   ok(lease !== null && lease.leaseMs > 0 && !lease.isStopped)
   is(context.applications.end(claim(id, token), { ok: true, output: 'sent' }), true)
+
   const { status, text } = await ended(context, id)
   equal([status, text], ['succeeded', 'sent'])
   is(context.applications.end(claim(id, token), { ok: true }), false)
+
   disconnect()
 })
 
@@ -425,6 +474,7 @@ test('requests, commands and handlers receive the same alert, without control ch
   const put = (name: string, spec: JobSpec) => replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
   const alert = { after: 'a/b', on: 'broken', retries: 0 } as const
   const variables = ['HOST', 'OUTPUT', 'LINK', 'TEXT'].map((name) => `$QUORATE_CAUSE_${name}`).join('|')
+
   await put('a/b', { handler: 'mail' })
   await put('by-command', { ...alert, command: `printf %s "${variables}"` })
   await put('by-handler', { ...alert, handler: 'mail' })
@@ -434,6 +484,7 @@ test('requests, commands and handlers receive the same alert, without control ch
     await replica.submit.run({ name: 'a/b', by: 'ann' })
     const { token } = await waitUntil(() => given[0])
     await context.applications.renew(claim(run, token))
+
     // The message is cut after 1,000 code units, within its last character.
     const message = `${'\0'.repeat(992)}"Full"!😀`
     context.applications.end(claim(run, token), { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
@@ -441,7 +492,9 @@ test('requests, commands and handlers receive the same alert, without control ch
     context.applications.end(claim(handled.run, handled.token), { ok: true })
     await waitUntil(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
   })
+
   disconnect()
+
   const [host, output, link] = [hostname(), 'red é\n', `https://proxy.example/quorate/#/jobs/a%2Fb/${run}`]
   const text = `The job a/b has started to fail on ${host} (node 1, run ${run}): "Full"!\n\`\`\`\nred é\n\`\`\`\n${link}`
   const cause = {
@@ -456,6 +509,7 @@ test('requests, commands and handlers receive the same alert, without control ch
     link,
     text,
   }
+
   equal([JSON.parse(body).text, JSON.parse(body).cause, given[1]?.cause], [text, cause, cause])
   is(printed(context, run + 1), [host, output, link, text].join('|'))
 })
@@ -464,13 +518,16 @@ test('an application is asked to stop, and its last output is kept', async (cont
   const { given, stopped, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail' })
   const { token } = await waitUntil(() => given[0])
+
   await context.applications.renew(claim(id, token))
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
   await waitUntil(() => stopped.includes(id))
   is((await context.applications.renew(claim(id, token)))?.isStopped, true)
+
   context.applications.end(claim(id, token), { ok: false, output: 'cleaned up' })
   const { status, text } = await ended(context, id)
   equal([status, text], ['stopped', 'cleaned up'])
+
   disconnect()
 })
 
@@ -478,20 +535,27 @@ test('the run of a silent application is lost', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', whenLost: 'fail' })
   const { token } = await waitUntil(() => given[0])
+
   await context.applications.renew(claim(id, token))
   const { status, message } = await ended(context, id)
+
   equal([status, message], ['lost', 'The application that performed the run does not respond'])
+
   disconnect()
 })
 
 test('a run that an application never began goes to another application, even with `whenLost: fail`', async (context) => {
-  const [silent, other] = [connect(context), connect(context)]
+  const silent = connect(context)
+  const other = connect(context)
+
   // The timeout expires before the lease of the silent application. The run must not count as timed out.
   const id = await start(context, { handler: 'mail', whenLost: 'fail', timeout: '1s' })
   const { token } = await waitUntil(() => other.given[0])
   equal([silent.given.length, find(context, id).attempt], [1, 2])
+
   context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
+
   silent.disconnect()
   other.disconnect()
 })
@@ -505,9 +569,12 @@ test('if a handler ignores the timeout, its run ends when the lease of its appli
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
   const renewals = setInterval(() => context.applications.renew(claim(id, token)), 100)
   const { status, message } = await ended(context, id)
+
   clearInterval(renewals)
+
   ok(performance.now() >= leaseEndMs)
   equal([status, message], ['timed-out', 'It took longer than its timeout of 300ms'])
+
   disconnect()
 })
 
@@ -518,19 +585,23 @@ test('a run is replaced only after the lease of its silent application has ended
   const askedMs = performance.now()
   const lease = await context.applications.renew(claim(id, token))
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
+
   await context.replica.submit.run({ name: job, by: 'ann' })
   const next = await waitUntil(() => given[1])
   const begunMs = performance.now()
   context.applications.end(claim(next.run, next.token), { ok: true })
   await ended(context, next.run)
   disconnect()
+
   ok(begunMs >= leaseEndMs)
 })
 
 test('an application keeps its run if the group is slow to confirm the start', async () => {
   const applications = new Applications({ arePermitted: true, handlersMax: () => 1, onHandlersChange() {} })
+
   applications.connect(ann, ['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
+
   // Longer than the lease of an application.
   const begin = () => sleep(5_500)
   const attempt = {
@@ -542,8 +613,10 @@ test('an application keeps its run if the group is slow to confirm the start', a
     begin,
     output: { add: () => {} },
   }
+
   const result = applications.perform(attempt as unknown as RunAttempt)
   ok((await applications.renew(claim(1, 1))) !== null)
+
   applications.end(claim(1, 1), { ok: true })
   is((await result).ok, true)
 })
@@ -552,17 +625,21 @@ test('a run that loses its lock counts as lost, even if it ends after its timeou
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', lock: 'disk', timeout: '1s', whenLost: 'fail' })
   const { token } = await waitUntil(() => given[0])
+
   await context.applications.renew(claim(id, token))
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   await sleep(1_000)
   context.applications.end(claim(id, token), { ok: false })
+
   is((await ended(context, id)).status, 'lost')
+
   disconnect()
 })
 
 test('a run is not lost if its application leaves before the run begins', async (context) => {
   const { disconnect } = connect(context)
   let unlock = (): void => {}
+
   context.lockFreed = new Promise((resolve) => {
     unlock = resolve
   })
@@ -572,10 +649,12 @@ test('a run is not lost if its application leaves before the run begins', async 
   unlock()
   await waitUntil(() => find(context, id).attempt === 2 || find(context, id).endedMs !== null)
   is(find(context, id).endedMs, null)
+
   const { given, disconnect: leave } = connect(context)
   const { token } = await waitUntil(() => given[0])
   context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
+
   leave()
 })
 

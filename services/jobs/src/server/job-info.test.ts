@@ -5,6 +5,7 @@ import { isInState } from './job-info.ts'
 
 test('a job that has failed on one node counts as failed until it has succeeded on every node', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { nodes: 'every' })
   const isFailed = (): boolean => isInState('failed', jobs.job('a'), jobs.stage as never)
   const [one, two, three] = jobs.run('a') as [number, number, number]
@@ -14,6 +15,7 @@ test('a job that has failed on one node counts as failed until it has succeeded 
   const afterFailure = isFailed()
   jobs.pass('1m')
   for (const run of jobs.run('a')) jobs.end(run)
+
   equal([afterFailure, isFailed()], [true, false])
 })
 

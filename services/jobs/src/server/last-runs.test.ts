@@ -20,11 +20,13 @@ function summarize(jobs: Jobs): unknown {
 
 test('a job for every node counts as failed if it has failed on one of them', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
   passHour(jobs, 'fail')
   passHour(jobs, 'fail')
   equal(summarize(jobs), ['failed', ['failed', 'failed']])
   is(jobs.job('a').isBroken, true)
+
   passHour(jobs, 'end')
   equal(summarize(jobs), ['succeeded', ['failed', 'failed', 'succeeded']])
   is(jobs.job('a').isBroken, false)
@@ -32,20 +34,25 @@ test('a job for every node counts as failed if it has failed on one of them', ()
 
 test('later successes on other nodes do not hide a slow run that fails', () => {
   const jobs = new Jobs()
+
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
   for (const _ of [1, 2, 3]) passHour(jobs, null)
   jobs.fail(1)
+
   equal(summarize(jobs), ['failed', ['failed', 'succeeded', 'succeeded']])
 })
 
 test('a job for any node shows its newest run', () => {
   const jobs = new Jobs()
+
   jobs.put('a', {})
+
   for (const end of ['fail', 'end'] as const) {
     const [run = 0] = jobs.run('a')
     jobs.begin(run)
     jobs[end](run)
   }
+
   equal(summarize(jobs), ['succeeded', ['failed', 'succeeded']])
 })
 

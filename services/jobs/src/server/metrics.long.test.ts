@@ -7,6 +7,7 @@ import { type Context, headers, openJobs } from './service.test-support.ts'
 
 const test = suite<Context>('metrics of each job')
 test.before(async (context) => void Object.assign(context, await openJobs({ insecure: false })))
+
 test.after(async ({ client, stranger, group }) => {
   await client.close()
   await stranger.close()
@@ -25,11 +26,13 @@ async function scrape({ group }: Context, { authorization } = headers): Promise<
 
 test('a job has the time of its last success, and the duration of its last run', async (context) => {
   const { client } = context
+
   await client.put('shop/report', { command: 'sleep 0.05' })
   await client.put('bank/audit', { command: 'true' })
   const [id = 0] = await client.run('shop/report')
   for await (const _ of client.follow(id));
   const { startedMs = null, endedMs = null } = (await client.getRun(id)) ?? {}
+
   ok(startedMs !== null && endedMs !== null)
   equal(await scrape(context), {
     'job_last_success_timestamp_seconds{job_name="bank/audit"}': 0,
@@ -41,11 +44,13 @@ test('a job has the time of its last success, and the duration of its last run',
 
 test('a token sees only the jobs of its prefixes, and nobody sees a name without a token', async (context) => {
   const { group } = context
+
   const token = await group.createToken('bank', { role: 'reader', prefixes: { jobs: ['bank/'] } })
   equal(await scrape(context, { authorization: `Bearer ${token}` }), {
     'job_last_success_timestamp_seconds{job_name="bank/audit"}': 0,
     jobs_unmeasured: 0,
   })
+
   const { app } = group.node(1)
   is((await app.inject('/metrics/jobs')).statusCode, 401)
   is(/bank|shop/.test((await app.inject('/metrics')).body), false)
@@ -57,7 +62,9 @@ test('jobs beyond the limit are only counted', async (context) => {
       Array.from({ length: 20 }, (_, at) => context.client.put(`a/${count + at}`, { command: 'true' })),
     )
   }
+
   const { jobs_unmeasured: unmeasured, ...series } = await scrape(context)
+
   equal([unmeasured, Object.keys(series).length], [2, measuredJobsMax])
 })
 

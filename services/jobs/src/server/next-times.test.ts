@@ -15,7 +15,9 @@ test('for a job whose time zone this node lacks, only the times that the group h
     timesOf: (key: string) => [found.get(key)],
   }
   const untilMs = Date.parse('2030-01-03T00:00:00Z')
+
   const next = nextTimes(replica as never, { jobs } as never, { untilMs, limit: 9, isSelected: () => true })
+
   equal(
     next.map(({ job }) => job),
     ['abroad', 'home', 'home'],

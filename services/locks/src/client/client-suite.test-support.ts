@@ -15,15 +15,18 @@ export interface ClientContext {
 
 export function clientSuite(name: string): Test<ClientContext> {
   const test = suite<ClientContext>(name)
+
   test.before(async (context) => {
     context.nodes = await Nodes.open()
     context.urls = context.nodes.urls
     context.client = new LockClient({ urls: context.urls, ...timeouts })
   })
+
   test.after(async ({ client, nodes }) => {
     await client.close()
     await nodes.close()
   })
+
   return test
 }
 

@@ -12,39 +12,51 @@ const test = clientSuite('client coordination')
 test('observers of an election see each leader, and each change of its value', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   const observed = context.client.observe('scheduler')
+
   const next = async (): Promise<string | null | undefined> => {
     const { value } = await observed.next()
     return value === null ? null : value?.value
   }
   is(await next(), null)
+
   const first = await a.campaign('scheduler', 'at a')
   is(await next(), 'at a')
+
   await first.proclaim('moved')
   is(await next(), 'moved')
+
   const second = b.campaign('scheduler', 'at b')
   await first.release()
   is(await next(), 'at b')
+
   await (await second).release()
   is(await next(), null)
+
   await a.campaign('scheduler', 'at a again')
   is(await next(), 'at a again')
   is((await first.proclaim('late').catch((error) => error)).code, 'not-holder')
+
   await observed.return(undefined)
 })
 
 test('a fence and the service both reject the token of a former holder', async (context) => {
   const [a] = (await openSessions(context, 1)) as [Session]
-  const [first, second] = [await a.acquire('file'), a.acquire('file')]
+  const first = await a.acquire('file')
+
+  const second = a.acquire('file')
   is(await context.client.validate('file', first.token), true)
+
   await context.client.forceRelease('file')
   const { token } = await second
   is(await context.client.validate('file', first.token), false)
+
   const fence = new Fence()
   for (const given of [first.token, token, token]) fence.check('file', given)
   throws(
     () => fence.check('file', first.token),
     (error: unknown) => error instanceof ServiceError && error.code === 'stale-token',
   )
+
   fence.check('another', first.token)
   // A missing token becomes NaN when it is converted to a number.
   throws(
@@ -57,10 +69,12 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
   const { client } = context
   const [a] = (await openSessions(context, 1)) as [Session]
   const names = Array.from({ length: 120 }, (_, i) => `seen/${String(i).padStart(3, '0')}`)
+
   await Promise.all(names.map((name) => a.acquire(shared(name))))
   const listed: string[] = []
   for await (const { lock } of client.list('seen/')) listed.push(lock)
   equal(listed, names)
+
   const controller = new AbortController()
   const watched = client.watch('seen/11', { signal: controller.signal })
   const next = async (): Promise<unknown[]> => {
@@ -68,8 +82,10 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
     return [value?.lock, value?.sharers]
   }
   for (let i = 110; i < 120; i++) equal(await next(), [`seen/${i}`, 1])
+
   await a.acquire(shared('seen/115'))
   equal(await next(), ['seen/115', 2])
+
   const ended = watched.next().catch((error) => error)
   controller.abort('enough')
   is(await ended, 'enough')
@@ -81,6 +97,7 @@ test('a watch shows values and releases as `get` does', async (context) => {
   const lock = await a.acquire('shown')
   const watched = client.watch('shown')
   await watched.next()
+
   for (const change of [
     () => lock.proclaim('me'),
     () => lock.setValue('size', '1'),
@@ -90,6 +107,7 @@ test('a watch shows values and releases as `get` does', async (context) => {
     await change()
     equal({ ...(await watched.next()).value, tag: '' }, { ...(await client.get('shown')), tag: '' })
   }
+
   await watched.return(undefined)
 })
 
@@ -103,16 +121,19 @@ test('a watch does not fall behind if a lock changes faster than the client can 
     response.setHeader('content-type', 'text/event-stream')
     response.write(changes.map(format).join(''))
   })
+
   await using client = new LockClient({
     urls: [`http://127.0.0.1:${await listen(site, 0)}`],
     webSocket: false,
   })
   let looks = 0
+
   for await (const { lock } of client.watch('')) {
     looks += 1
     if (lock === 'quiet') break
     await turn()
   }
+
   ok(looks < 50, `${looks} looks`)
   equal(paths, ['/watches/locks/locks'])
 })

@@ -21,14 +21,20 @@ test('the signals of a session and its lock fire after a pause, even if they wer
       }),
     )
   })
+
   await using client = new LockClient({
     urls: [`http://127.0.0.1:${await listen(server, 0)}`],
     webSocket: false,
   })
   const session = await client.openSession()
-  const [{ signal }, released] = [await session.acquire('x'), await session.acquire('x')]
+  const { signal } = await session.acquire('x')
+
+  const released = await session.acquire('x')
+
   is(signal.aborted, false)
+
   performance.now = () => now.call(performance) + 60_000
+
   try {
     equal([signal.aborted, signal.reason?.code], [true, 'session-ended'])
     await released.release()
@@ -53,7 +59,8 @@ test('a session follows the default lifetime, keeps what it was granted, and war
   }
   const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
   await reload(8_000)
-  const [usual, fixed] = [await client.openSession(), await client.openSession({ ttlMs: 40_000 })]
+  const usual = await client.openSession()
+  const fixed = await client.openSession({ ttlMs: 40_000 })
   equal([usual.ttlMs, usual.graceMs, warnings], [27_000, 5_000, []])
 
   await reload(24_000)
@@ -87,14 +94,19 @@ test('a client that was paused until its lease had ended does not renew the sess
     webSocket: false,
   })
   const { signal } = await client.openSession()
+
   performance.now = () => now.call(performance) + 60_000
+
   try {
     if (!signal.aborted) await once(signal, 'abort')
   } finally {
     performance.now = now
   }
+
   await client.get('x')
+
   equal(urls, ['/commands/locks/openSession', '/queries/locks/get'])
+
   server.close()
 })
 
@@ -102,16 +114,19 @@ test('`acquire` fails if the client was paused until its lease had ended, even i
   const { now } = performance
   const server = createStandIn(({ url = '' }, response) => {
     const isGrant = url.includes('/acquire')
+
     // Simulates the pause: the clock jumps ahead. The answer then arrives before the timer of the lease runs.
     if (isGrant) performance.now = () => now.call(performance) + 60_000
     const body = isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }
     response.end(JSON.stringify({ result: body }))
   })
+
   await using client = new LockClient({
     urls: [`http://127.0.0.1:${await listen(server, 0)}`],
     webSocket: false,
   })
   const session = await client.openSession()
+
   try {
     is(await session.acquire('x').catch(({ code }) => code), 'session-ended')
   } finally {

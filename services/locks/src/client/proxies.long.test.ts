@@ -22,6 +22,7 @@ function proxyOf(
   return createServer((asked, response) => {
     if (respond(asked, response)) return
     const { method = '', headers } = asked
+
     asked.pipe(
       request(`${url}${asked.url}`, { method, headers }, (responded) => {
         response.writeHead(responded.statusCode ?? 0, responded.headers)
@@ -46,12 +47,16 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
     response.writeHead(503).end()
     return true
   })
+
   const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], deadlineMs: 100 })
   const session = await client.openSession({ ttlMs: 60_000 })
+
   const error = await session.acquire('x', { waitMs: 1_000 }).catch((error) => error)
   is(error.code, 'unavailable')
+
   await waitUntil(async () => (await lockOf({ nodes }, 'x')).holders.length === 0, 'the withdrawal')
   is(session.signal.aborted, false)
+
   await client.close()
   proxy.closeAllConnections()
   proxy.close()
@@ -75,10 +80,13 @@ test('a failed release is never ignored, and can be repeated', async ({ nodes, u
   const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   const lock = await (await client.openSession({ ttlMs: 60_000 })).acquire('refused')
   const unhandled = once(process, 'unhandledRejection')
+
   void lock.release()
   is((await unhandled)[0].code, 'unauthorized')
+
   await lock.release()
   equal((await lockOf({ nodes }, 'refused')).holders, [])
+
   await client.close()
   proxy.closeAllConnections()
   proxy.close()
@@ -102,6 +110,7 @@ test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }
   const proxy = refusingProxy(urls[0] ?? '', 2, refused)
   const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   const session = await client.openSession({ ttlMs: 60_000 })
+
   await session.acquire('queue')
   const controller = new AbortController()
   const { signal } = controller
@@ -110,8 +119,10 @@ test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }
   await waitUntil(() => nodes.replica().state.waiting >= 2)
   controller.abort('enough')
   equal(await Promise.all(failures), ['enough', 'enough'])
+
   await waitUntil(() => nodes.replica().state.waiting === 0)
   is(refused.length, 2)
+
   await client.close()
   proxy.closeAllConnections()
   proxy.close()
@@ -120,9 +131,12 @@ test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }
 test('a client closes all sessions even if one of them cannot be closed', async ({ nodes, urls }) => {
   const proxy = refusingProxy(urls[0] ?? '', 1)
   const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
+
   for (const name of ['first', 'second']) await (await client.openSession({ ttlMs: 60_000 })).acquire(name)
+
   is((await client.close().catch((error) => error)).code, 'unauthorized')
   equal((await lockOf({ nodes }, 'second')).holders, [])
+
   proxy.closeAllConnections()
   proxy.close()
 })
@@ -147,15 +161,20 @@ for (const [name, respond] of Object.entries(proxies)) {
       respond(response)
       return true
     })
+
     const urls = [`http://127.0.0.1:${await listen(proxy, 0)}`]
+
     // With these short limits, the client soon gives up requests for events, and checks its locks instead.
     // Other calls succeed at the first attempt, so the limits do not affect them.
     const client = new LockClient({ urls, ...timeouts, deadlineMs: 100, silenceMs: 100 })
     const session = await client.openSession({ ttlMs: 60_000 })
     const { signal } = await session.acquire('taken')
+
     await nodes.submit('forceRelease', { lock: 'taken' })
     if (!signal.aborted) await once(signal, 'abort')
+
     is(signal.reason.code, 'released-by-operator')
+
     await client.close()
     proxy.closeAllConnections()
     proxy.close()

@@ -17,6 +17,7 @@ for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies 
         response.end(JSON.stringify({ result }))
       }
     }).unref()
+
     await using client = new LockClient({
       urls: [`http://127.0.0.1:${await listen(server, 0)}`],
       responseTimeoutMs: 60_000,

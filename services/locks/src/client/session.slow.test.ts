@@ -26,20 +26,26 @@ test('a lock is released at the end of its block, and the next holder gets a hig
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   let next: ReturnType<Session['acquire']>
   let first: number
+
   {
     await using lock = await a.acquire('reports/daily')
+
     first = lock.token
     is(await b.tryAcquire('reports/daily'), null)
+
     next = b.acquire('reports/daily')
     await untilWaiting(context, 'reports/daily')
     is(lock.signal.aborted, false)
   }
+
   ok((await next).token > first)
 })
 
 test('tasks of the same session exclude each other', async (context) => {
   const [session] = (await openSessions(context, 1)) as [Session]
-  let [inside, most] = [0, 0]
+  let inside = 0
+  let most = 0
+
   await Promise.all(
     Array.from({ length: 20 }, async () => {
       await using _ = await session.acquire('tasks')
@@ -48,12 +54,15 @@ test('tasks of the same session exclude each other', async (context) => {
       inside -= 1
     }),
   )
+
   is(most, 1)
 })
 
 test('a request may combine exclusive and shared locks and permits', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+
   await using both = await a.acquire(['10', shared('2'), permits('pool', 2, 3)])
+
   equal(Object.keys(both.tokens).sort(), ['10', '2', 'pool'])
   is(both.token, both.tokens['10'])
   ok(await b.tryAcquire([shared('2'), permits('pool', 1, 3)]))
@@ -62,14 +71,17 @@ test('a request may combine exclusive and shared locks and permits', async (cont
 
 test('a request leaves the queue when it times out or its signal fires', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+
   const held = await a.acquire('busy')
   is((await rejection(b.acquire('busy', { waitMs: 20 }))).code, 'timeout')
+
   const controller = new AbortController()
   const reason = new Error('enough')
   const waits = b.acquire('busy', { signal: controller.signal })
   await untilWaiting(context, 'busy')
   controller.abort(reason)
   is(await waits.catch((error) => error), reason)
+
   await untilWaiting(context, 'busy', 0)
   await held.release()
   ok(await b.tryAcquire('busy'))
@@ -85,21 +97,25 @@ test('many calls can share a signal without a warning', async (context) => {
   const [session] = (await openSessions(context, 1)) as [Session]
   const warnings: Error[] = []
   const note = (warning: Error): void => void warnings.push(warning)
+
   process.on('warning', note)
   const { signal } = new AbortController()
   const names = Array.from({ length: 20 }, (_, i) => `signal ${i}`)
   await Promise.all(names.map((name) => session.acquire(name, { signal })))
   process.off('warning', note)
+
   equal(warnings, [])
 })
 
 test('an owner can reenter its lock, but never waits for itself', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   const owner = 'job'
+
   await a.acquire('x', { owner })
   await a.acquire('x', { owner, reentrant: true })
   await a.acquire(shared('y'), { owner })
   is((await rejection(a.acquire('y', { owner }))).code, 'upgrade-rejected')
+
   await b.acquire('z', { owner })
   const waits = b.acquire('x', { owner })
   await untilWaiting(context, 'x')
@@ -112,30 +128,37 @@ test('an owner can reenter its lock, but never waits for itself', async (context
       [b.id, 'x'],
     ],
   )
+
   await a.close()
   await waits
 })
 
 test("when an operator takes a lock away, only that lock's signal fires", async (context) => {
   const [a] = (await openSessions(context, 1)) as [Session]
-  const [taken, kept] = [await a.acquire('taken'), await a.acquire('kept')]
+  const taken = await a.acquire('taken')
+  const kept = await a.acquire('kept')
   const lost = new Promise((resolve) => taken.signal.addEventListener('abort', resolve))
+
   await context.nodes.submit('forceRelease', { lock: 'taken' })
   await lost
+
   is(taken.signal.reason.code, 'released-by-operator')
   is(kept.signal.aborted, false)
 })
 
 test('when a session ends, its locks and its waiting calls are notified', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+
   await b.acquire('waited for')
   const lock = await a.acquire('held')
   const waits = rejection(a.acquire('waited for'))
   await untilWaiting(context, 'waited for')
   await context.nodes.submit('endSession', { session: a.id })
+
   is((await waits).code, 'session-ended')
   is(lock.signal.reason.code, 'session-ended')
   is((await rejection(a.acquire('another'))).code, 'session-ended')
+
   // Releasing and closing have no effect now.
   await lock.release()
   await a.close()
@@ -144,16 +167,21 @@ test('when a session ends, its locks and its waiting calls are notified', async 
 test('others see the value of a holder and the named values of a lock', async (context) => {
   const [a] = (await openSessions(context, 1)) as [Session]
   await using lock = await a.acquire('told', { value: 'first' })
+
   await lock.proclaim('second')
   await lock.setValue('last run', 'today')
   const { holders, values } = await context.client.get('told')
+
   equal([holders[0]?.value, values], ['second', { 'last run': 'today' }])
 })
 
 test('a client can close even if a session had expired before `openSession` resolved', async ({ urls }) => {
   const client = new LockClient({ urls })
+
   const session = await client.openSession({ ttlMs: 2_000, graceMs: 1_999.99 })
+
   is(session.signal.aborted, true)
+
   await client.close()
 })
 
@@ -163,17 +191,22 @@ test('a client releases all locks even if it and its sessions are closed at the 
 }) => {
   const client = new LockClient({ urls, ...timeouts })
   const sessions = await Promise.all([1, 2].map(() => client.openSession({ ttlMs: 60_000 })))
+
   await Promise.all(sessions.map((session) => session.acquire(shared('closed twice'))))
   const closed = [sessions[0]?.close(), client.close()]
   await client.close()
+
   is((await other.get('closed twice')).sharers, 0)
+
   await Promise.all(closed)
 })
 
 test('closing a client ends its waits, and nothing is sent afterwards', async ({ urls }) => {
   const client = new LockClient({ urls })
+
   const leaders = client.observe('nobody leads')
   is((await leaders.next()).value, null)
+
   const next = rejection(leaders.next())
   await client.close()
   is((await next).code, 'unavailable')

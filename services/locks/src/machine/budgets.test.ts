@@ -16,7 +16,8 @@ import {
 
 const test = suite('memory')
 
-const [bytesMax, bytesPerClientMax] = [250_000, 100_000]
+const bytesMax = 250_000
+const bytesPerClientMax = 100_000
 
 /** Opens a session for each client, under the client's name. */
 function stageFor(...clients: string[]): Stage {
@@ -31,17 +32,22 @@ function fill(stage: Stage, session: string): number {
   for (let taken = 0; ; taken++) {
     const name = `${session} ${taken} `.padEnd(512, 'x')
     const code = codeOf(() => ask(stage, session, exclusive(name), { id: `${taken}` }))
+
     if (code === null) continue
+
     is(code, 'too-many-bytes')
+
     return taken
   }
 }
 
 test('a client that has used up its memory is refused, while others are served', () => {
   const stage = stageFor('a', 'b')
+
   const taken = fill(stage, 'a')
   ok(taken > 10 && taken < 100, `${taken}`)
   is(ask(stage, 'b', exclusive('x')).status, 'granted')
+
   stage.submit.release({ session: 'a', id: '0' })
   is(ask(stage, 'a', exclusive('again')).status, 'granted')
 })
@@ -49,8 +55,10 @@ test('a client that has used up its memory is refused, while others are served',
 test('unknown and invalid fields of a request are not stored', () => {
   const stage = stageFor('a')
   const more = 'x'.repeat(bytesPerClientMax)
+
   ask(stage, 'a', Object.assign(exclusive('x'), { more }), { id: '1', reentrant: more as never })
   ask(stage, 'a', Object.assign(permits('y', 1, 2), { more }), { id: '2' })
+
   const stored = [...stage.state.requests].map(([, { wants, isReentrant }]) => [...wants, isReentrant])
   equal(stored, [
     [exclusive('x'), false],
@@ -60,7 +68,9 @@ test('unknown and invalid fields of a request are not stored', () => {
 
 test('the memory of all clients together is limited', () => {
   const stage = stageFor('a', 'b', 'c')
+
   const taken = ['a', 'b', 'c'].map((session) => fill(stage, session))
+
   equal(taken[0], taken[1])
   ok((taken[2] as number) < (taken[0] as number))
   ok(stage.state.bytes <= bytesMax)
@@ -68,11 +78,13 @@ test('the memory of all clients together is limited', () => {
 
 test('the memory of an ended session is free once its lock delays are over', () => {
   const stage = stageFor('a')
+
   fill(stage, 'a')
   stage.advance(ttlMs)
   is(stage.state.sessions.size, 0)
   ok(stage.state.bytes > 0)
   assertInvariants(stage.state, 'during the lock delays', stage.nowMs)
+
   stage.advance(ttlMs)
   is(stage.state.bytes, 0)
 })
@@ -81,13 +93,17 @@ test('named values count as memory of the client that set them', () => {
   const stage = stageFor('a', 'b')
   const { bytes } = stage.state
   const value = { lock: 'x', name: 'position', value: 'a'.repeat(4_000) }
+
   for (const session of ['a', 'b']) {
     ask(stage, session, exclusive('x'))
     stage.submit.setValue({ ...value, session, id: session })
     stage.submit.release({ session, id: session })
+
     assertInvariants(stage.state, session, stage.nowMs)
   }
+
   ok((stage.state.clients.get('b')?.bytes ?? 0) > 4_000 + bytes / 2)
+
   ask(stage, 'a', exclusive('x'))
   stage.submit.setValue({ ...value, session: 'a', id: 'a', value: null })
   stage.submit.release({ session: 'a', id: 'a' })
@@ -96,20 +112,25 @@ test('named values count as memory of the client that set them', () => {
 
 test('a named value is rejected if its client has no memory left', () => {
   const stage = stageFor('a')
+
   ask(stage, 'a', exclusive('x'))
   fill(stage, 'a')
+
   const value = { lock: 'x', name: 'position', value: 'v'.repeat(4_000) }
   isRejected(() => stage.submit.setValue({ ...value, session: 'a', id: 'a' }), 'too-many-bytes')
 })
 
 test('the value of a hold counts as memory', () => {
   const stage = stageFor('a')
+
   ask(stage, 'a', exclusive('x'))
   fill(stage, 'a')
+
   isRejected(
     () => stage.submit.proclaim({ session: 'a', id: 'a', value: 'v'.repeat(4_000) }),
     'too-many-bytes',
   )
+
   stage.submit.proclaim({ session: 'a', id: 'a', value: null })
 })
 

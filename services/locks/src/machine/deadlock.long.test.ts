@@ -42,6 +42,7 @@ function cycleOf(stage: Stage, session: string, wants: Want | Want[], options = 
 
 test("two sessions deadlock if each wants the other's lock", () => {
   const stage = stageOf('a', 'b')
+
   is(cycleOf(stage, 'a', exclusive('x')), null)
   is(cycleOf(stage, 'b', exclusive('y')), null)
   is(cycleOf(stage, 'a', exclusive('y')), null)
@@ -58,6 +59,7 @@ function ringOf(length: number): { readonly stage: Stage; readonly last: string 
   for (const [place, name] of names.slice(1).entries()) {
     ask(stage, `s${place}`, exclusive(name), { id: 'next' })
   }
+
   return { stage, last: `s${length - 1}` }
 }
 
@@ -68,10 +70,12 @@ test('a deadlock is found if 50 sessions wait for each other in a ring', () => {
 
 test('the search and the report stay short even if the cycle is long', () => {
   const short = ringOf(50)
+
   throws(
     () => ask(short.stage, short.last, exclusive('s0'), { id: 'next' }),
     (error: Rejection) => (error.data as { cycle: CycleStep[] }).cycle.length === 8,
   )
+
   const long = ringOf(1_000)
   ok(readsDuring(() => cycleOf(long.stage, long.last, exclusive('s0'))) < 5_000)
 })
@@ -91,6 +95,7 @@ test('commands in one log entry share a limit for deadlock searches, but short c
       detectDeadlock: true,
       value: null,
     })
+
   const open = { client: 'tests', ttlMs: 300_000, lockDelayMs: 0 }
   await Promise.all([...names, 'a', 'b'].map((id) => replica.submit.openSession({ ...open, id })))
   await Promise.all([...names, 'a', 'b'].map((name) => acquire(name, 'own', name)))
@@ -98,27 +103,33 @@ test('commands in one log entry share a limit for deadlock searches, but short c
     acquire('a', 'next', 'b'),
     ...names.slice(1).map((name, at) => acquire(`s${at}`, 'next', name)),
   ])
+
   // Commands that are submitted together are applied in one entry.
   const [ring, short] = await Promise.all([
     Promise.allSettled(names.slice(0, 100).map((id) => acquire('s599', id, 's0'))),
     acquire('b', 'next', 'a'),
   ])
+
   const refused = ring.filter((each) => each.status === 'rejected' && each.reason.code === 'too-many-waiters')
   ok(refused.length > 80 && refused.length < 100, `${refused.length}`)
   is(short.status, 'deadlock')
+
   await replica.close()
 })
 
 test('a deadlock is found even if the session has many other owners', () => {
   const stage = stageOf('a', 'b')
+
   for (let id = 0; id < 900; id++) ask(stage, 'a', exclusive(`${id}`), { id: `${id}`, owner: `${id}` })
   ask(stage, 'b', exclusive('x'))
   ask(stage, 'b', exclusive('899'), { id: 'next' })
+
   isRejected(() => ask(stage, 'a', exclusive('x'), { owner: '899' }), 'deadlock')
 })
 
 test('a cycle can include a request that holds nothing, but is ahead of another one in a queue', () => {
   const stage = stageOf('a', 'b', 'c')
+
   is(cycleOf(stage, 'a', shared('x')), null)
   is(cycleOf(stage, 'b', exclusive('x')), null)
   is(cycleOf(stage, 'c', shared('z')), null)
@@ -129,6 +140,7 @@ test('a cycle can include a request that holds nothing, but is ahead of another 
 
 test('an owner that wants its own lock deadlocks with itself, unless it may reenter', () => {
   const stage = stageOf('a')
+
   is(cycleOf(stage, 'a', exclusive('x')), null)
   equal(cycleOf(stage, 'a', exclusive('x')), ['a x'])
   is(cycleOf(stage, 'a', exclusive('x'), { reentrant: true }), null)
@@ -137,6 +149,7 @@ test('an owner that wants its own lock deadlocks with itself, unless it may reen
 
 test('owners of one session can deadlock with each other', () => {
   const stage = stageOf('a')
+
   is(cycleOf(stage, 'a', exclusive('x'), { owner: '1' }), null)
   is(cycleOf(stage, 'a', exclusive('y'), { owner: '2' }), null)
   is(cycleOf(stage, 'a', exclusive('y'), { owner: '1' }), null)
@@ -145,6 +158,7 @@ test('owners of one session can deadlock with each other', () => {
 
 test('a request closes no cycle if its owner holds nothing', () => {
   const stage = stageOf('a', 'b')
+
   is(cycleOf(stage, 'a', exclusive('x')), null)
   is(cycleOf(stage, 'b', exclusive('x')), null)
   is(cycleOf(stage, 'b', exclusive('x')), null)
@@ -152,6 +166,7 @@ test('a request closes no cycle if its owner holds nothing', () => {
 
 test('requests for several locks can deadlock', () => {
   const stage = stageOf('a', 'b')
+
   is(cycleOf(stage, 'a', exclusive('x')), null)
   is(cycleOf(stage, 'b', exclusive('y')), null)
   is(cycleOf(stage, 'a', [exclusive('u'), exclusive('y')]), null)
@@ -160,6 +175,7 @@ test('requests for several locks can deadlock', () => {
 
 test('waiting for a permit is not a deadlock if another holder can still release its permit', () => {
   const stage = stageOf('a', 'b', 'c')
+
   is(cycleOf(stage, 'a', permits('s', 1, 2)), null)
   is(cycleOf(stage, 'b', permits('s', 1, 2)), null)
   is(cycleOf(stage, 'c', exclusive('x')), null)
@@ -170,6 +186,7 @@ test('waiting for a permit is not a deadlock if another holder can still release
 
 test('waiting for a permit is a deadlock if an owner in the cycle holds all permits', () => {
   const stage = stageOf('a', 'b')
+
   is(cycleOf(stage, 'a', permits('s', 2, 2)), null)
   is(cycleOf(stage, 'b', exclusive('x')), null)
   is(cycleOf(stage, 'a', exclusive('x')), null)
@@ -178,6 +195,7 @@ test('waiting for a permit is a deadlock if an owner in the cycle holds all perm
 
 test("two sessions deadlock if each wants the other's permit", () => {
   const stage = stageOf('a', 'b')
+
   for (const session of ['a', 'b']) is(cycleOf(stage, session, permits('s', 1, 2)), null)
   is(cycleOf(stage, 'a', permits('s', 1, 2)), null)
   equal(cycleOf(stage, 'b', permits('s', 1, 2)), ['b s'])
@@ -212,10 +230,12 @@ function play(stage: Stage, sessions: readonly string[], draw: Random): string |
       release(stage, session, draw.pick(own)[1].id)
       continue
     }
+
     const wanted = [draw.pick(choices), draw.pick(choices)]
     const wants = wanted[0]?.lock === wanted[1]?.lock ? wanted.slice(1) : wanted
     const options = { id: `${step}`, reentrant: draw.below(3) === 0 }
     if (codeOf(() => ask(stage, session, wants, options)) !== 'deadlock') continue
+
     // Let the refused request wait after all. The test then sees whether it would have waited forever.
     ask(stage, session, wants, { ...options, detectDeadlock: false })
     return session
@@ -228,23 +248,30 @@ const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 1000 : 200
 test('no accepted request waits forever, and each refused request would have waited forever', () => {
   const sessions = ['a', 'b', 'c', 'd']
   let refused = 0
+
   for (let seed = 0; seed < runs; seed++) {
     const stage = stageOf(...sessions)
     const session = play(stage, sessions, new Random(seed))
+
     const waiting = waitingForever(stage)
+
     if (session === null) equal(waiting, [], `seed ${seed}`)
     else is(waiting.includes(session), true, `seed ${seed}`)
+
     refused += Number(session !== null)
   }
+
   is(refused > runs / 10 && refused < runs * 0.9, true, `${refused} of ${runs} were refused`)
 })
 
 test('a deadlock is found even if sessions with very many locks stand in the queue', () => {
   const busy = Array.from({ length: 23 }, (_, place) => `busy${place}`)
   const stage = stageOf('a', 'b', ...busy)
+
   ask(stage, 'a', exclusive('x'), { id: 'x' })
   ask(stage, 'b', exclusive('y'), { id: 'y' })
   const locks = Array.from({ length: 900 }, (_, place) => `${place}`)
+
   for (const session of busy) {
     for (let from = 0; from < locks.length; from += 60) {
       ask(
@@ -256,26 +283,32 @@ test('a deadlock is found even if sessions with very many locks stand in the que
     }
     ask(stage, session, exclusive('x'), { id: 'x' })
   }
+
   ask(stage, 'a', exclusive('y'), { id: 'y' })
+
   isRejected(() => ask(stage, 'b', exclusive('x'), { id: 'x' }), 'deadlock')
 })
 
 test('a deadlock is found even if a lock has many holders and many waiters', () => {
   const stage = stageOf('sharers', 'waiters', 'a')
   const owners = Array.from({ length: 200 }, (_, place) => `${place}`)
+
   for (const id of owners) ask(stage, 'sharers', shared('x'), { id, owner: id })
   ask(stage, 'a', exclusive('y'), { id: 'y' })
   for (const id of owners) ask(stage, 'waiters', exclusive('x'), { id, owner: id })
   ask(stage, 'sharers', exclusive('y'), { id: 'y', owner: '0' })
+
   isRejected(() => ask(stage, 'a', exclusive('x'), { id: 'x' }), 'deadlock')
 })
 
 test('a session can go on after its request was refused for a deadlock', () => {
   const stage = stageOf('a', 'b')
+
   ask(stage, 'a', exclusive('x'), { id: 'x' })
   ask(stage, 'b', exclusive('y'), { id: 'y' })
   ask(stage, 'a', exclusive('y'), { id: 'y' })
   isRejected(() => ask(stage, 'b', exclusive('x'), { id: 'x' }), 'deadlock')
+
   release(stage, 'b', 'y')
   is(ask(stage, 'a', exclusive('y'), { id: 'y' }).status, 'granted')
 })

@@ -76,24 +76,29 @@ function play(
     }
     look(stage, step)
   }
+
   return { stage, rejected }
 }
 
 test('the invariants hold after every command', () => {
   let rejected = 0
+
   for (let seed = 1; seed <= runs; seed++) {
     rejected += play(seed, (stage, step) =>
       assertInvariants(stage.state, `seed ${seed}, step ${step}`, stage.nowMs),
     ).rejected
   }
+
   ok(rejected > 0)
 })
 
 test('nothing is left when all sessions have ended', () => {
   for (let seed = 1; seed <= runs; seed++) {
     const { stage } = play(seed, () => {})
+
     for (const session of sessions) stage.submit.closeSession(session)
     stage.advance(60_000)
+
     const { locks, requests, owners, queues, holders, ended, clients, waiting, bytes } = stage.state
     equal(
       [locks, requests, owners, queues, holders, ended, clients].map(({ size }) => size),

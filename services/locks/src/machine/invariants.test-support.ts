@@ -28,6 +28,7 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
   const check = (holds: boolean, what: string): void => {
     if (!holds) throw new Disorder(`${when}: ${what}`)
   }
+
   for (const [name, { held, waiting }] of byLock) {
     const { permits, used, holders, waiters } = lockOf(state, name)
     const wants = [...held, ...waiting].flatMap(({ wants }) => wants).filter(({ lock }) => lock === name)
@@ -40,19 +41,23 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
     check(holders === held.length, `'${name}' has a wrong count of holders`)
     check(waiters === waiting.length, `'${name}' has a wrong count of waiters`)
   }
+
   checkNobodyForgotten(state, byLock, nowMs, check)
   checkTokens(requests, state.lastToken, check)
   checkTokenTable(state, requests, check)
   for (const { session } of requests) {
     check(sessionOf(state, session) !== undefined, 'a request has outlived its session')
   }
+
   for (const [id] of [...state.sessions, ...state.ended]) {
     const own = requests.filter(({ session }) => session === id)
     check(countRequests(state, id) === own.length, `session '${id}' has a wrong count of requests`)
   }
+
   for (const [id, { expiresAtMs }] of state.sessions) {
     check(expiresAtMs > nowMs, `session '${id}' has outlived its lease`)
   }
+
   check(
     state.waiting === requests.filter(({ tokens }) => tokens === null).length,
     'the count of waiting requests is wrong',
@@ -80,6 +85,7 @@ function requestsByLock(requests: readonly Request[]): Map<string, LockRequests>
       else held.push(request)
     }
   }
+
   return byLock
 }
 
@@ -93,11 +99,13 @@ function checkBytes(state: Seen, check: Check): void {
   for (const [id, session] of [...state.sessions, ...state.ended]) {
     add(session.client, estimateSessionBytes(id, session))
   }
+
   for (const [, request] of state.requests)
     add(clientOf(request.session), estimateRequestBytes(request as Request))
   for (const [name, { delayedUntilMs, delayedFor }] of state.locks) {
     if (delayedUntilMs > 0) add(delayedFor, estimateDelayBytes(name, delayedFor))
   }
+
   for (const [key, named] of state.values) add(named.client, estimateValueBytes(key, named))
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
@@ -114,6 +122,7 @@ function checkHolders(held: readonly Request[], name: string, check: Check): voi
   if (alone.length > 0) {
     check(new Set(held.map(ownerOf)).size === 1, `several owners hold '${name}', one of them exclusively`)
   }
+
   const permits = held.flatMap((request) => {
     const want = wantOf(request, name)
     return want?.mode === 'permits' ? [want] : []
@@ -162,6 +171,7 @@ function checkTokenTable(state: Seen, requests: readonly Request[], check: Check
       holds.set(key, (holds.get(key) ?? 0) + 1)
     }
   }
+
   const isSame = [...holds].every(([key, count]) => state.tokens.get(key) === count)
   check(isSame && state.tokens.size === holds.size, 'the table of tokens differs from the holds')
 }

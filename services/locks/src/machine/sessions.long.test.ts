@@ -23,13 +23,16 @@ const open = { client: 'tests', ttlMs, lockDelayMs: 0 }
 test('a session lives while it is kept alive, and expires after that', () => {
   const stage = stageOf('a')
   let expiresAtMs = 0
+
   for (let i = 0; i < 10; i++) {
     stage.advance(ttlMs - 1)
     expiresAtMs = stage.submit.keepAlive(['a'])[0]?.expiresAtMs ?? 0
     ok(expiresAtMs >= stage.nowMs + ttlMs)
   }
+
   stage.advance(expiresAtMs - stage.nowMs - 1)
   is(stage.state.sessions.size, 1)
+
   stage.advance(1)
   is(stage.state.sessions.size, 0)
   equal(stage.submit.keepAlive(['a']), [null])
@@ -43,60 +46,75 @@ test('one command can renew at most 500 sessions', () => {
 
 test('a session survives 8 s without a majority, but gets no whole new TTL', () => {
   const stage = stageOf()
+
   for (const id of ['renewed', 'dead']) stage.submit.openSession({ ...open, id, ttlMs: 5_000 })
   stage.advance(3_500)
   stage.loseQuorum(8_000)
   stage.setMembers([1, 2, 3])
   is(ask(stage, 'dead', exclusive('x')).status, 'granted')
   is(stage.submit.keepAlive(['renewed'])[0]?.expiresAtMs, stage.nowMs + 5_000)
+
   stage.advance(1_499)
   equal(holders(stage, 'x'), ['dead'])
+
   stage.advance(1)
   equal([holders(stage, 'x'), [...stage.state.sessions].map(([id]) => id)], [[], ['renewed']])
 })
 
 test('with a stall of 2.5 s every 10 s, a session of 15 s expires after about 20 s', () => {
   const stage = stageOf()
+
   stage.submit.openSession({ ...open, id: 'a', ttlMs: 15_000 })
+
   for (const healthyMs of [7_000, 7_500]) {
     stage.advance(healthyMs)
     stage.loseQuorum(2_500)
     stage.setMembers([1, 2, 3])
   }
+
   is(stage.state.sessions.size, 1)
+
   stage.advance(1_500)
   is(stage.state.sessions.size, 0)
 })
 
 test('a session that is closed loses its locks and its waits', () => {
   const stage = stageOf('a', 'b', 'c')
+
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'c', exclusive('z'))
   ask(stage, 'a', exclusive('z'), { id: 'waiting' })
   ask(stage, 'b', exclusive('x'))
   stage.takeEvents()
   stage.submit.closeSession('a')
+
   equal([holders(stage, 'x'), waiters(stage, 'z')], [['b'], []])
   is(stage.state.requests.size, 2)
+
   stage.submit.closeSession('a')
 })
 
 test('a holder that loses its locks with its session is notified', () => {
   const stage = stageOf('a')
+
   ask(stage, 'a', exclusive('x'))
   stage.takeEvents()
   stage.advance(ttlMs)
+
   equal(eventsOf(stage, 'lost'), [{ type: 'lost', session: 'a', id: 'a', reason: 'session-ended' }])
 })
 
 test('if a holder and the first waiting session expire together, the second waiting session gets the lock', () => {
   const stage = stageOf('a', 'b')
+
   stage.submit.openSession({ ...open, id: 'late', ttlMs: 2 * ttlMs })
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
   ask(stage, 'late', exclusive('x'))
+
   // `a` and `b` expire now, and the timer of `a` runs first.
   stage.advance(ttlMs)
+
   equal(holders(stage, 'x'), ['late'])
   is(
     eventsOf(stage, 'granted').some(({ session }) => session === 'b'),
@@ -114,13 +132,16 @@ function crowded(): Stage {
   for (const id of ['a', 'b', 'c']) {
     stage.submit.openSession({ ...open, id, client: id, ttlMs: id === 'a' ? ttlMs : 2 * ttlMs })
   }
+
   for (const id of groups) {
     const wants = Array.from({ length: 60 }, (_, place) => exclusive(`${id} ${place}`))
     ask(stage, 'a', wants, { id })
   }
+
   for (const session of ['b', 'c']) {
     for (const id of contested) ask(stage, session, exclusive(`${id} 0`), { id })
   }
+
   stage.takeEvents()
   stage.advance(ttlMs - 1)
   return stage
@@ -128,11 +149,13 @@ function crowded(): Stage {
 
 test('a session with very many locks loses them over several log entries, and can do nothing meanwhile', () => {
   const stage = crowded()
+
   stage.tick()
   const { size } = stage.state.holders
   ok(size > 7_900 && size < 9_000, `${size}`)
   equal(eventsOf(stage, 'session-ended').length, 1)
   is(stage.submit.release({ session: 'a', id: '99' }).released, false)
+
   stage.submit.closeSession('a')
   for (const act of [
     () => ask(stage, 'a', exclusive('new')),
@@ -145,74 +168,92 @@ test('a session with very many locks loses them over several log entries, and ca
 })
 
 test('a replica that joins while a session is being cleared reaches the same state as the others', () => {
-  const [stage, joined] = [crowded(), crowded()]
+  const stage = crowded()
+  const joined = crowded()
+
   for (let entry = 1; entry === 1 || stage.state.ended.size > 0; entry++) {
     for (const each of [stage, joined]) each.tick()
     joined.restart()
+
     // Some requests wait for the next entry although their lock is free. With `paused`, the check accepts
     // them.
     assertInvariants({ ...stage.state, paused: true }, `entry ${entry}`, stage.nowMs)
     is(joined.digest(), stage.digest())
   }
+
   stage.advance(0)
+
   const { clients, holders: held } = stage.state
   equal([clients.has('a'), held.size], [false, contested.length])
   for (const id of contested) {
     equal([holders(stage, `${id} 0`), waiters(stage, `${id} 0`)], [[`b/${id}`], [`c/${id}`]])
   }
   assertInvariants(stage.state, 'at the end', stage.nowMs)
+
   stage.submit.openSession({ ...open, id: 'a', client: 'a' })
 })
 
 test('sessions that expire at the same moment share the work limit of a log entry', () => {
   const sessions = ['a', 'b', 'c', 'd', 'e']
   const stage = stageOf(...sessions)
+
   for (const session of sessions) {
     for (let id = 0; id < 500; id++) ask(stage, session, exclusive(`${session}${id}`), { id: `${id}` })
   }
+
   stage.advance(ttlMs - 1)
   stage.tick()
   // One entry releases at most 1,000 of the 2,500 locks.
   equal([stage.state.sessions.size, stage.state.holders.size], [0, 1_500])
+
   stage.advance(1)
   equal([stage.state.ended.size, stage.state.bytes], [0, 0])
 })
 
 test('a lock of an expired session stays blocked until its delay is over', () => {
   const stage = stageOf('b')
+
   stage.submit.openSession({ ...open, id: 'a', ttlMs: 5000, lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
   stage.advance(5000)
   stage.submit.keepAlive(['b'])
   equal([holders(stage, 'x'), waiters(stage, 'x')], [[], ['b']])
+
   stage.advance(2999)
   equal(holders(stage, 'x'), [])
+
   stage.advance(1)
   equal(holders(stage, 'x'), ['b'])
 })
 
 test('when the delay of a lock is over, its record is deleted, and clients that follow the lock are notified', () => {
   const stage = stageOf()
+
   stage.submit.openSession({ ...open, id: 'a', lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
   stage.advance(ttlMs)
   is(stage.state.locks.size, 1)
+
   stage.advance(3000)
   is(stage.state.locks.size, 0)
 })
 
 test('when a session is closed, its locks are free without a delay', () => {
   const stage = stageOf('b')
+
   stage.submit.openSession({ ...open, id: 'a', lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
   stage.submit.closeSession('a')
+
   is(ask(stage, 'b', exclusive('x')).status, 'granted')
 })
 
 test('the configuration limits how long a lease can be', () => {
   const stage = stageOf()
+
   const { ttlMsMin, ttlMsMax } = stage.state.settings
+
   is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMsMin)
   is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMsMax)
   for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
@@ -223,17 +264,22 @@ test('the configuration limits how long a lease can be', () => {
 test('a client that opens its session again gets the same one, but another client is refused', () => {
   const stage = stageOf('a')
   const [lease] = stage.submit.keepAlive(['a'])
+
   stage.advance(10)
+
   is(stage.submit.openSession({ ...open, id: 'a' }).expiresAtMs, lease?.expiresAtMs)
   isRejected(() => stage.submit.openSession({ ...open, id: 'a', client: 'another' }), 'session-exists')
 })
 
 test('the number of sessions is limited for each client and for all together', () => {
   const stage = stageOf('a', 'b')
+
   stage.submit.$settings({ sessionsPerClientMax: 2, sessionsMax: 3 })
   isRejected(() => stage.submit.openSession({ ...open, id: 'c' }), 'too-many-sessions')
+
   stage.submit.openSession({ ...open, id: 'c', client: 'another' })
   isRejected(() => stage.submit.openSession({ ...open, id: 'd', client: 'a third' }), 'too-many-sessions')
+
   stage.submit.closeSession('a')
   stage.submit.openSession({ ...open, id: 'd' })
   is(stage.state.clients.get('tests')?.sessions, 2)
@@ -241,10 +287,12 @@ test('the number of sessions is limited for each client and for all together', (
 
 test('a session outlives the node that it was opened on', () => {
   const stage = stageOf()
+
   stage.from(2).openSession({ ...open, id: 'a' })
   ask(stage, 'a', shared('x'))
   stage.setMembers([1, 3])
   stage.from(3).keepAlive(['a'])
+
   equal(holders(stage, 'x'), ['a'])
 })
 

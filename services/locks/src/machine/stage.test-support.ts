@@ -88,12 +88,14 @@ export function readsDuring(act: () => unknown): number {
     reads += 1
     return get.call(this, key)
   }
+
   Table.prototype.range = function* (this: Table<unknown>, given: TableRange = {}) {
     for (const entry of range.call(this, given)) {
       reads += 1
       yield entry
     }
   } as never
+
   try {
     act()
     return reads

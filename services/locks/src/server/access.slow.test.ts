@@ -11,6 +11,7 @@ const people = [
 ] as const
 
 const tokenOf = (name: string): string => `token-of-${name}`
+
 /** Options to send a request as this person. */
 const by = (name: string) => ({ token: tokenOf(name) })
 
@@ -22,6 +23,7 @@ test.before(async ({ nodes }) => {
 
 test('each operation requires its role', async ({ nodes: { submit, query } }) => {
   const opens = ['ron', 'ann', 'olga'].map(async (name) => (await submit('openSession', {}, by(name))).status)
+
   equal(await Promise.all(opens), [403, 200, 200])
   is((await query('list', {}, by('ron'))).status, 200)
   for (const [call, name, input] of [
@@ -47,12 +49,14 @@ test('a client can use only its own sessions, and an operator can end any sessio
     release: { session, id: 'x' },
     closeSession: { session },
   })
+
   for (const person of ['annie', 'olga']) {
     for (const [name, input] of uses) {
       const refused = await nodes.submit(name, input, by(person))
       equal([refused.status, refused.body.error.code], [403, 'forbidden'], name)
     }
   }
+
   for (const [name, input] of uses.slice(0, -1)) {
     is((await nodes.submit(name, input, by('ann'))).status, 200, name)
   }

@@ -38,26 +38,34 @@ function testOnVirtualTime(
 test('a released lock goes to the next node, with a higher token', async (context) => {
   const first = await hold(context, 1, 'a')
   const second = hold(context, 2, 'a')
+
   await waitUntil(() => context.nodes.replica(1).state.waiting > 0)
   is(first.signal.aborted, false)
+
   first.release()
   const { token, release } = await second
   ok(token > first.token)
   is(first.signal.aborted, true)
+
   release()
 })
 
 testOnVirtualTime('a lock is renewed while it is held', async (cluster) => {
   const { signal, release } = await holdBriefly(cluster.service(1).replica, 'b')
+
   await cluster.clock.advance(20_000)
+
   is(signal.aborted, false)
+
   release()
 })
 
 test('a holder is notified if an operator takes its lock away', async (context) => {
   const { signal } = await hold(context, 1, 'c')
+
   await context.nodes.replica(2).submit.forceRelease({ lock: 'c', by: 'ann' })
   await waitUntil(() => signal.aborted)
+
   match(signal.reason.message, "'c' was taken away")
 })
 
@@ -66,9 +74,12 @@ test('a request leaves the queue when its signal fires', async (context) => {
   const controller = new AbortController()
   const waiting = hold(context, 2, 'd', controller.signal).catch((error) => error)
   const { replica } = context.nodes.node(1)
+
   await waitUntil(() => replica.state.waiting > 0)
   controller.abort('stop')
+
   is(await waiting, 'stop')
+
   await waitUntil(() => replica.state.waiting === 0)
   held.release()
 })
@@ -76,7 +87,9 @@ test('a request leaves the queue when its signal fires', async (context) => {
 test('a node gets no lock if the signal fires while it opens its session', async (context) => {
   const controller = new AbortController()
   const opened = hold(context, 1, 'f', controller.signal)
+
   controller.abort('stop')
+
   is(await opened.catch((error) => error), 'stop')
 })
 
@@ -99,14 +112,17 @@ for (const [what, isApplied] of [
         if (!isApplied) await acquire(input)
       },
     }
+
     const cutOff = { submit, status: replica.status, state: replica.state, subscribe: () => () => {} }
     const waiting = lockHolder(asReplica(cutOff), ttlMs)('g', 'test')
+
     match((await waiting.catch((error) => error)).message, 'cut off')
   })
 }
 
 test('a node stops waiting for a lock if its session expires while the node is paused', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'j')
+
   const { replica } = nodes.node(1)
   const paused = {
     status: replica.status,
@@ -121,6 +137,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
       return () => {}
     },
   }
+
   const waiting = lockHolder(asReplica(paused), ttlMs)('j', 'test')
   match((await waiting.catch((error) => error)).message, 'cut off')
 })
@@ -135,8 +152,10 @@ test('the jobs of a drained node still get their locks', async (context) => {
 testOnVirtualTime('a node that is cut off loses its lock before another node gets it', async (cluster) => {
   const held = await holdBriefly(cluster.service(1).replica, 'e')
   const next = holdBriefly(cluster.service(2).replica, 'e')
+
   cluster.network.partition([[1], [2, 3]])
   await next
+
   ok(held.expiresAtNs() < process.hrtime.bigint())
   ok(held.signal.aborted)
 })
@@ -157,15 +176,18 @@ testOnVirtualTime('a lock survives failed renewals, and slow ones', async (clust
       },
       subscribe: () => () => {},
     }
+
     const { signal, release } = await lockHolder(asReplica(disturbed), 15_000)(lock, 'test')
     await cluster.until('the third renewal', () => count >= 3 || signal.aborted)
     const isHeld = !signal.aborted
     release()
     return isHeld
   }
+
   // The holder may use its session for 10 s after it has sent a renewal.
   const failing = survives('k', (count) => count < 3 && Promise.reject(new Error('overloaded')))
   const slow = survives('l', (count) => count < 3 && cluster.clock.advance(3_200))
+
   equal(await Promise.all([failing, slow]), [true, true])
 })
 

@@ -10,7 +10,9 @@ test('a session belongs to one identity, even if the name of another one starts 
   for (const owner of identities) {
     for (const id of ['a', 'x:a', 'eve:a']) {
       const session = sessionName(owner, id)
+
       checkOwner(owner, session)
+
       for (const other of identities) {
         if (other !== owner) {
           throws(() => checkOwner(other, session), /not a session/, `${other.name} ${session}`)

@@ -11,12 +11,14 @@ test('sessions are renewed by one command, and each gets its own answer', async 
       session === 'ended' ? null : { ttlMs: 1_000, expiresAtMs: Number(session) },
     )
   })
+
   const renewed = ['1', 'ended', '3'].map((session) =>
     renewals.renew(session).then(
       ({ expiresAtMs }) => expiresAtMs,
       (error: Rejection) => error.code,
     ),
   )
+
   equal(await Promise.all(renewed), [1, 'session-ended', 3])
   equal(commands, [['1', 'ended', '3']])
   is((await renewals.renew('4')).expiresAtMs, 4)
@@ -30,7 +32,9 @@ test('very many sessions need several commands', async () => {
     return sessions.map((session) => ({ ttlMs: 1_000, expiresAtMs: Number(session) }))
   })
   const places = Array.from({ length: 1_200 }, (_, place) => place)
+
   const leases = await Promise.all(places.map((place) => renewals.renew(`${place}`)))
+
   equal(
     leases.map(({ expiresAtMs }) => expiresAtMs),
     places,
@@ -45,8 +49,11 @@ test('a session is not renewed if its client disconnects', async () => {
     return sessions.map((session) => ({ ttlMs: 1_000, expiresAtMs: Number(session) }))
   })
   const response = { isClosed: false }
-  const [left, stayed] = [renewals.renew('1', response), renewals.renew('2')]
+  const left = renewals.renew('1', response)
+  const stayed = renewals.renew('2')
+
   response.isClosed = true
+
   is((await stayed).expiresAtMs, 2)
   equal(commands, [['2']])
   is((await left.catch((error) => error)).code, 'session-ended')

@@ -23,6 +23,7 @@ export interface HttpResponse {
 export interface AskOptions {
   /** Number of the node, from 1. Default: 1. */
   readonly node?: number
+
   readonly token?: string
 }
 
@@ -69,6 +70,7 @@ export class Nodes {
       ...(body && { body }),
       ...(token !== undefined && { headers: { authorization: `Bearer ${token}` } }),
     })
+
     const { statusCode: status, headers, payload } = response
     const isJson = `${headers['content-type']}`.startsWith('application/json')
     return { status, headers, body: isJson ? JSON.parse(payload) : payload }
@@ -138,9 +140,11 @@ export interface Context {
 /** Returns a suite. All its tests use the same nodes, so each test must use its own lock names. */
 export function nodesSuite(name: string, options?: DevOptions): Test<Context> {
   const test = suite<Context>(name)
+
   test.before(async (context) => {
     context.nodes = await Nodes.open(options)
   })
+
   test.after(({ nodes }) => nodes.close())
   return test
 }

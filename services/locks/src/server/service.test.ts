@@ -9,7 +9,9 @@ test('the OpenAPI document describes the parameters and answers of every route',
   nodes: { ask },
 }) => {
   const { body: document } = await ask('GET', '/openapi.json')
+
   is(document.openapi, '3.1.0')
+
   const { body: builtIn } = await ask('GET', '/admin/openapi.json')
   const paths = { ...document.paths, ...builtIn.paths }
   const operations = Object.entries<Record<string, Operation>>(paths).flatMap(([path, methods]) =>
@@ -19,9 +21,12 @@ test('the OpenAPI document describes the parameters and answers of every route',
       ...operation,
     })),
   )
+
   is(Object.keys(document.paths).filter((path) => path.includes('/locks/')).length, 21)
+
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)
+
     const inPath = parameters.filter((each) => each.in === 'path').map((each) => each.name)
     equal(
       inPath,
@@ -47,6 +52,7 @@ interface Operation {
 test('an unknown key is refused, and the answer lists the known ones', async ({ nodes }) => {
   const session = await nodes.openSession()
   const wants = [{ mode: 'exclusive', lock: 'x', count: 2 }]
+
   for (const [url, body, message] of [
     [
       '/commands/locks/openSession',
@@ -70,7 +76,9 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
     equal([response.status, response.body.error.code], [400, 'bad-request'], url)
     match(response.body.error.message, message)
   }
+
   const { body: document } = await nodes.ask('GET', '/openapi.json')
+
   const { schema } =
     document.paths['/commands/locks/openSession'].post.requestBody.content['application/json']
   is(schema.additionalProperties, false)
@@ -82,9 +90,14 @@ test('a request that would exceed a configured limit is refused with the right s
   const { settings } = nodes.replica().state
   const set = (more: object) => nodes.replica().submit.$settings({ ...settings, ...more })
   const session = await nodes.openSession()
-  const [held, waits] = [await nodes.acquire(session, 'bound/held'), await nodes.openSession()]
+  const held = await nodes.acquire(session, 'bound/held')
+
+  const waits = await nodes.openSession()
+
   is(held.status, 200)
+
   await nodes.acquire(waits, 'bound/held')
+
   for (const [bound, code, status, act] of [
     ['sessionsMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
     ['sessionsPerClientMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
@@ -97,13 +110,16 @@ test('a request that would exceed a configured limit is refused with the right s
     const response = await act()
     equal([response.status, response.body.error.code], [status, code], bound)
   }
+
   await set({})
 })
 
 test('metrics describe the locks and the node', async ({ nodes }) => {
   const session = await nodes.openSession({ node: 2 })
+
   await nodes.acquire(session, 'measured', {}, { node: 2 })
   const { body } = await nodes.ask('GET', '/metrics', undefined, { node: 2 })
+
   const value = (name: string): number => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1])
   const { sessions, locks, holders, waiting } = nodes.replica(2).state
   equal(
@@ -121,10 +137,13 @@ test('each node counts the grants', async ({ nodes }) => {
     await new Promise(setImmediate)
     return (await collectMetrics().getSingleMetric('quorate_locks_grants_total')?.get())?.values[0]?.value
   }
+
   const session = await nodes.openSession()
   const first = await grants()
+
   await nodes.acquire(session, 'heard')
   const second = await grants()
+
   is(second, (first ?? 0) + 1)
 })
 

@@ -25,6 +25,7 @@ const firstConf = formatFirstConf(clusterId, { nodeid: 1, name: 'a', addresses: 
 
 async function open() {
   const folder = temporaryFolder('cluster')
+
   /** Stands for Corosync's node list, which the tests change in place of the editor and a reload. */
   const listed = [{ nodeid: 1, name: 'a', addresses: { 0: '10.0.0.1' } }]
   const withList = (node: ServiceNode): ServiceNode => {
@@ -36,6 +37,7 @@ async function open() {
       status: { get: () => ({ nodes: readNodes() }) },
     })
   }
+
   const setup = (node: ServiceNode) => {
     withList(node)
     return { clusterId, paths: { ...hostPaths, invitations: folder } }
@@ -51,12 +53,14 @@ async function open() {
       insecure: true,
     },
   )
+
   await node.replica.ready()
   const request = async (name: string, body: object) => {
     const response = await node.app.inject({ method: 'POST', url: `/commands/cluster/${name}`, body })
     const { result, ...failure } = response.json()
     return { status: response.statusCode, ...result, ...failure }
   }
+
   const invite = async (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
     const token = createToken(cluster, '')
     const proof = proveToken(token)
@@ -65,6 +69,7 @@ async function open() {
       JSON.stringify({ expiresAtMs, sealed: seal(token, files) }),
     )
     const register = () => request('createToken', { proof })
+
     return {
       token,
       id: (await register()).id,
@@ -74,23 +79,28 @@ async function open() {
         request('join', { proof, secret: sha256(name), name, addresses }),
     }
   }
+
   return { ...node, listed, request, invite, [Symbol.asyncDispose]: node.close }
 }
 
 test('a token gives the key to one host, until it expires, and the key never enters the log', async () => {
   await using node = await open()
+
   const { token, fetch, join } = await node.invite()
   for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
   for (const response of [await fetch('c'), await join('c', '10.0.0.3')]) {
     is(response.error.code, 'token-used')
   }
+
   const expired = await node.invite(Date.now() - 1)
   for (const response of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')]) {
     is(response.error.code, 'unknown-token')
   }
+
   const { sealed } = await fetch('b')
   throws(() => unseal(expired.token, sealed))
   throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
+
   const records = JSON.stringify([...node.replica.metadata.records])
   for (const secret of [sealed, token.secret, proveToken(token)]) not.ok(records.includes(secret))
 })
@@ -98,12 +108,15 @@ test('a token gives the key to one host, until it expires, and the key never ent
 test('a token adds one node, even if several hosts race for it or share their secret', async () => {
   await using node = await open()
   const { token, join } = await node.invite()
+
   const raced = await Promise.all([join('b', '10.0.0.2'), join('c', '10.0.0.3')])
   equal(
     raced.map(({ status }) => status),
     [200, 403],
   )
+
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
+
   // Otherwise, the next host would only be told to wait for node 2.
   await updateRoster(node.service, (old) => ({ ...old, last: null }))
   const joinAs = (name: string, address: string) =>
@@ -113,9 +126,11 @@ test('a token adds one node, even if several hosts race for it or share their se
       name,
       addresses: [address],
     })
+
   is((await joinAs('c', '10.0.0.3')).error?.code, 'token-used')
   is((await joinAs('a', '10.0.0.1')).error?.code, 'token-used')
   is((await joinAs('b', '10.0.0.2')).node, 2)
+
   await node.request('remove', { node: 2 })
   node.listed.pop()
   is((await joinAs('b', '10.0.0.2')).error?.code, 'token-used')
@@ -124,7 +139,10 @@ test('a token adds one node, even if several hosts race for it or share their se
 
 test('an operator lists the valid tokens, and a revoked one never works again', async () => {
   await using node = await open()
-  const [unused, fetched, joined] = [await node.invite(), await node.invite(), await node.invite()]
+  const unused = await node.invite()
+  const fetched = await node.invite()
+  const joined = await node.invite()
+
   await fetched.fetch('c')
   await joined.join('b', '10.0.0.2')
   const url = await node.listen(0, '127.0.0.1')
@@ -139,6 +157,7 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
     ],
   )
   match(`${(await token('ls')).out}`, new RegExp(`${joined.id} +node 1 .* node 2`))
+
   for (const each of [unused, fetched, joined]) {
     for (const _ of [1, 2]) is((await token('revoke', each.id)).code, 0)
     await each.register()
@@ -146,21 +165,25 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
       is(response.error?.code, 'unknown-token')
     }
   }
+
   equal((await token('ls', '--json')).out, ['[]'])
   equal([(await token('revoke', '0'.repeat(12))).code, (await token('revoke', '../x')).code], [3, 2])
 })
 
 test('a token works only in its own cluster', async () => {
   await using node = await open()
+
   const earlier = await node.invite(undefined, '89abcdef')
   is((await earlier.join('b', '10.0.0.2')).error?.code, 'unknown-token')
+
   const proof = proveToken({ ...(await node.invite()).token, clusterId: '89abcdef' })
   is((await node.request('claimInvitation', { proof, secret: sha256('b') })).status, 401)
 })
 
 test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {
   await using node = await open()
-  const [b, c] = [await node.invite(), await node.invite()]
+  const b = await node.invite()
+  const c = await node.invite()
   match((await b.join('b', '10.0.0.2')).waitingFor, /^node 1 to reload/)
   match((await c.join('c', '10.0.0.3')).waitingFor, /^node 2, which is joining/)
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
@@ -185,6 +208,7 @@ test('hosts join one at a time, after all nodes list them, and never get an id t
 test('only nodes get the roster, and a joining host trusts only the authority that its token names', async () => {
   await using node = await open()
   const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
+
   await node.service.identities.addToken('ann', 'secret', { role: 'operator' })
   await waitUntil(
     async () =>
@@ -197,12 +221,15 @@ test('only nodes get the roster, and a joining host trusts only the authority th
       ['127.0.0.1'],
       new AbortController().signal,
     )
+
   await waitUntil(async () => (await ask(derivePeerToken(key))).length === 1)
   for (const token of ['secret', derivePeerToken('other')]) {
     match(`${await ask(token).catch(String)}`, /Only nodes of the cluster/)
   }
+
   const url = new URL(`https://127.0.0.1:${port}`)
   is(await fetchCa(url, createToken(clusterId, ca)), ca)
+
   const rejection = await fetchCa(url, createToken(clusterId, 'other')).catch(({ message }) => message)
   match(rejection, /does not have the certificate authority/)
 })
@@ -210,20 +237,24 @@ test('only nodes get the roster, and a joining host trusts only the authority th
 test('a group ignores the roster of another one, as after the restore of a backup', async () => {
   await using old = await open()
   await using restored = await open()
+
   await (await old.invite()).join('b', '10.0.0.2')
   for (const [key, record] of old.replica.metadata.records) {
     await restored.replica.metadata.update(key, () => record)
   }
+
   equal([readRoster(old.service).added.length, readRoster(restored.service).added.length], [1, 0])
 })
 
 test('a removal outweighs an outdated roster that still has the node', () => {
   const [b, c] = [2, 3].map((nodeid) => ({ nodeid, name: 'b', addresses: ['10.0.0.2'] })) as [never, never]
+
   const rosters = [
     { added: [b], removed: [] },
     { added: [c], removed: [2] },
     { added: [c], removed: [2] },
   ]
+
   equal(mergeRosters(rosters), { added: [c], removed: [2] })
 })
 

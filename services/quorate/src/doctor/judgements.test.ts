@@ -27,7 +27,9 @@ test('the Debian package requires the same Corosync version as doctor', () => {
 test('a second link that is down fails, although the first one works', () => {
   const line = (node: number, link: number, connected: number): string =>
     `stats.knet.node${node}.link${link}.connected (u8) = ${connected}\nstats.knet.node${node}.link${link}.enabled (u8) = 1\n`
+
   const { result, message } = checkLinkStats(`${line(1, 0, 1)}${line(2, 0, 1)}${line(2, 1, 0)}`, 1)
+
   equal([result, message], ['failed', 'Not connected: link 1 to node 2'])
 })
 
@@ -47,6 +49,7 @@ test("the clock is judged by that of a node, and by what the group says about th
     const problems = [{ code: 'wrong-clock', message: '', hint: '', node: wrongNode, isCritical: false }]
     return checkGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, respondedMs).result
   }
+
   is(judge(0, 200_000, 2), 'ok', 'a slow answer')
   is(judge(0, 10, 2), 'failed', 'this host is behind')
   is(judge(100_000, 100_010, 1), 'failed', 'this host shares the wrong clock of the node')

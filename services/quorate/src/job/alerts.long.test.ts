@@ -20,6 +20,7 @@ test('the alert of the README arrives although the webhook answers 503 once', as
   }).listen(0, '127.0.0.1')
   await once(webhook, 'listening')
   const nodes = await openJobNodes()
+
   try {
     const readme = readFileSync(new URL('../../../jobs/README.md', import.meta.url), 'utf8')
     const [written = ''] = /^alert:\n[^`]+/m.exec(readme) ?? []
@@ -27,13 +28,16 @@ test('the alert of the README arrives although the webhook answers 503 once', as
       'https://chat.example.org',
       `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`,
     )
+
     const input = `${recipe}\nreports/daily:\n  command: echo No space left; exit 1\n`
     is(await start(['job', 'apply', '-', '--yes'], { input }).code, 0)
     is((await finish('job', 'run', 'reports/daily', '--wait')).code, 1)
+
     const { replica } = nodes.node(1)
     await waitUntil(() => replica.state.jobs.lastRun === 2 && replica.state.jobs.openRuns === 0)
     const [failed, alert] = [...replica.state.jobs.runs].map(([, run]) => run)
     equal([alert?.status, texts.length], ['succeeded', 2])
+
     const text = texts[1] as string
     match(
       text,

@@ -12,6 +12,7 @@ const test = suite<{ nodes: Nodes }>('quorate job')
 test.before(async (context) => {
   context.nodes = await openJobNodes()
 })
+
 test.after(({ nodes }) => nodes.close())
 
 /** Runs a command that must succeed. Returns its output. */
@@ -27,14 +28,18 @@ const objects = async (...args: string[]) =>
 
 test('a command is scheduled in one line, and the answer says when it runs', async () => {
   const options = ['--cron', '0 2 * * *', '--retries', '3']
+
   const table = await done('add', 'backup', ...options, '--', 'echo', "it's", '$HOME')
   match(table, /^JOB .*\nbackup +0 2 \* \* \* +\d{4}-\d\d-\d\dT02:00:00Z +-/)
   match(table, /\nNext times: (\S+T02:00:00Z(, |$)){3}/)
+
   const [{ spec }] = await objects('show', 'backup')
   equal(spec, { cron: '0 2 * * *', command: `echo 'it'\\''s' '$HOME'`, retries: 3 })
+
   const again = await finish('job', 'add', 'backup', '--', 'true')
   equal([again.code, again.problems.length], [4, 1])
   match(again.problems[0] ?? '', /--replace/)
+
   await done('add', 'backup', '--replace', '--', 'exit 3 | cat')
   equal((await objects('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
   is(await done('delete', 'backup'), 'backup: deleted')
@@ -58,8 +63,10 @@ test('a command after -- is not taken for the name of the job', async () => {
     '-f',
     'db.sql',
   )
+
   equal([code, problems[0]], [2, 'Write the name of the job before --'])
   is((await finish('job', 'show', 'pg_dump')).code, 3)
+
   const withDashes = await finish('job', 'add', '--', 'git', 'log', '--', 'file')
   equal([withDashes.code, withDashes.problems[0]], [2, 'Write the name of the job before --'])
 })
@@ -80,6 +87,7 @@ test('run --wait prints the output, and returns the exit code of the run', async
   equal([run.code, run.out.join('\n')], [7, 'one\ntwo'])
   match(run.problems[0] ?? '', /^Run \d+: failed\. Exit code 7$/)
   is(await done('logs', 'fails'), 'one\ntwo')
+
   const [{ id, status, exitCode }] = await objects('history', 'fails')
   equal([status, exitCode], ['failed', 7])
   is(await done('logs', 'fails', `${id}`), 'one\ntwo')
@@ -89,13 +97,16 @@ test('run --wait prints the output, and returns the exit code of the run', async
 
 test('a warning is printed at once if no node can run a job', async () => {
   const { code, problems } = await finish('job', 'add', 'foreign', '--user', 'daemon', '--', 'id')
+
   equal([code, problems.length], [0, 1])
   match(problems[0] ?? '', /^No node can run 'foreign' at present.*job-users/)
+
   const run = start(['job', 'run', 'foreign', '--wait'])
   await waitUntil(() => run.problems.length > 1)
   match(run.problems[0] ?? '', /^Run \d+: waiting\. Starts as soon as .* command, user daemon$/)
   match(run.problems[1] ?? '', /job-users/)
   equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has started"])
+
   await done('stop', 'foreign')
   is(await run.code, 1)
 })
@@ -106,6 +117,7 @@ test('logs --follow prints the output of a run until the run is stopped', async 
   await waitUntil(async () => (await objects('show', 'lasts'))[0].last.output.end > 0)
   const logs = start(['job', 'logs', 'lasts', '-f'])
   await waitUntil(() => logs.out.length === 1)
+
   is(await done('logs', 'lasts'), 'begun')
   is(await done('stop', 'lasts'), 'lasts: stopped')
   equal([await logs.code, logs.out], [0, ['begun']])
@@ -125,6 +137,7 @@ test('the output of a job cannot control a terminal', async () => {
   await done('add', 'noisy', '--', String.raw`printf '\033[8mhidden\r\t\033]0;title\007\302\2332J\r\n'`)
   const output = '\x1b[8mhidden\r\t\x1b]0;title\x07\x9b2J\r'
   is(await done('run', 'noisy', '--wait'), output)
+
   const shown = '\ufffd[8mhidden\ufffd\t\ufffd]0;title\ufffd\ufffd2J\r\n'
   is(await text(openTerminal('job logs noisy').stdout), shown)
 })
@@ -145,6 +158,7 @@ test('a paused job has no next time', async () => {
   await done('add', 'hourly', '--every', '1h', '--', 'true')
   await done('pause', 'hourly')
   match(await done('ls', 'hour'), /hourly +every 1h +paused/)
+
   await done('resume', 'hourly')
   match(await done('ls', 'hour'), /hourly +every 1h +\d{4}-/)
 })
@@ -153,6 +167,7 @@ test('a command is refused without a token, and the error says what to do', asyn
   delete process.env['QUORATE_TOKEN']
   const { code, problems } = await finish('job', 'add', 'shell', '--', 'id')
   process.env['QUORATE_TOKEN'] = token
+
   is(code, 1)
   match(problems[0] ?? '', /token.*as root/)
 })

@@ -24,6 +24,7 @@ test('each entry becomes a job, named after its program', () => {
 0 2 * * *	/usr/local/bin/backup.sh /data
 */5 * * * * cd /srv/app && LANG=C ./backup.sh
 @daily [ -x /usr/bin/clean ] && clean`
+
   equal(translate(crontab).jobs, {
     'backup.sh': { cron: '0 2 * * *', command: '/usr/local/bin/backup.sh /data' },
     'backup.sh-2': { cron: '*/5 * * * *', command: 'cd /srv/app && LANG=C ./backup.sh' },
@@ -84,6 +85,7 @@ test('a crontab whose lines name users is recognized by its path, or by the name
     is(isSystemCrontab(file), true, file)
   }
   for (const file of ['my/crontab', '-']) is(isSystemCrontab(file), false, file)
+
   const passwd = 'root:x:0:0::/root:/bin/sh\nbackup:x:34:34::/:/bin/sh\n'
   for (const [crontab, namesUsers] of [
     ['# m h dom mon dow user command\nPATH=/bin\n17 * * * * root run\n@daily\tbackup  run it', true],
@@ -140,6 +142,7 @@ GREETING="hello you"
 test('the shell and the standard input of a command are kept', () => {
   const run = (crontab: string): string =>
     execFileSync('sh', ['-c', jobOf(crontab).command as string], { encoding: 'utf8' })
+
   is(run(`* * * * * echo "it's 10\\%"`), "it's 10%\n")
   is(run("* * * * * cat # quietly%it's%two lines"), "it's\ntwo lines\n")
   is(run('* * * * * cat%Joe,%%50\\% off%'), 'Joe,\n\n50% off\n')
@@ -153,7 +156,9 @@ test('the shell and the standard input of a command are kept', () => {
 
 test('comments say what could not be translated', () => {
   const crontab = 'MAILTO=ann\n@reboot start\n* * * * nothing\n0 0 31 2 * never\n'
+
   const text = translateCrontab(crontab, { hasUsers: false, user: undefined, timeZone: 'UTC' })
+
   equal(
     text.split('\n').map((line) => /^# (.*): not translated, because /.exec(line)?.[1]),
     ['MAILTO=ann', '@reboot start', '* * * * nothing', '0 0 31 2 * never', undefined],
@@ -168,6 +173,7 @@ test('a range that ends with `sun` is not translated, because it is empty for cr
 
 test('comments say which lines mean something else to another cron', () => {
   match(translate('CRON_TZ=Asia/Tokyo\n0 2 * * * true\n').text, /^# CRON_TZ=Asia\/Tokyo: .* Debian/)
+
   const warning = /ignores this crontab/
   match(translate('0 2 * * * true').text, warning)
   for (const crontab of ['0 2 * * * true\n', '0 2 * * * true\n# End']) {
@@ -193,11 +199,15 @@ HOME_PAGE=https://example.org:8443/a@b
 test('a line that disables itself gets a warning, also as a comment above its job', () => {
   const warn = (command: string): string[] => {
     const warnings: string[] = []
+
     const { text, jobs } = translate(`0 2 * * * ${command}\n`, { warn: (line) => warnings.push(line) })
+
     is(Object.keys(jobs).length, 1)
     for (const warning of warnings) match(text, `# ${warning}\n`)
+
     return warnings
   }
+
   // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, and then two other
   // spellings.
   for (const command of [
@@ -212,6 +222,7 @@ test('a line that disables itself gets a warning, also as a comment above its jo
   ]) {
     match(warn(command).join(), /systemd/, command)
   }
+
   const daily = warn('test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }')
   match(daily.join(), /anacron.*systemd/)
   for (const command of ['systemctl reload nginx', '[ -d /run/systemd/system ] && systemctl reload nginx']) {

@@ -16,6 +16,7 @@ const test = suite<{ nodes: Nodes }>('files of jobs')
 test.before(async (context) => {
   context.nodes = await openJobNodes()
 })
+
 test.after(({ nodes }) => nodes.close())
 
 const exported = async (): Promise<string> => (await finish('job', 'export')).out.join('\n')
@@ -62,6 +63,7 @@ test('a file without jobs deletes nothing', async () => {
 test('apply shows the next three times of each job before it changes anything', async () => {
   const timesOf = async (fields: string): Promise<string | undefined> =>
     /^ {3}# Next times: (.*)$/m.exec((await apply(`a: {command: x, ${fields}}`, '--dry-run')).text)?.[1]
+
   is(
     await timesOf('cron: 0 0 2 1 1-6 * 2099'),
     '2099-01-01T02:00:00Z, 2099-02-01T02:00:00Z, 2099-03-01T02:00:00Z',
@@ -70,6 +72,7 @@ test('apply shows the next three times of each job before it changes anything', 
   is(await timesOf("at: '2099-01-01T03:00:00+01:00'"), '2099-01-01T02:00:00Z')
   is(await timesOf("at: '2001-01-01T00:00:00Z'"), 'none')
   is(await timesOf('after: b'), undefined)
+
   const [, added] =
     /Next times: (.*)/.exec((await finish('job', 'add', 'a', '--every', '1d', '--', 'y')).out.join()) ?? []
   is(await timesOf('every: 1d'), added)
@@ -118,7 +121,9 @@ test('a crontab whose lines seem to name users is translated only with --system 
     const { code, out, problems } = start(['job', 'import', 'crontab', '-', ...options], { input })
     return { code: await code, text: out.join('\n'), problems: problems.join('\n') }
   }
+
   const refused = await translate()
+
   equal([refused.code, refused.text], [2, ''])
   match(refused.problems, /add --system/)
   match((await translate('--system')).text, /command: pg_dump\n {2}user: root$/)
@@ -128,7 +133,9 @@ test('a crontab whose lines seem to name users is translated only with --system 
 test('a file can reverse a chain of jobs that run one after the other', async () => {
   const chain = (names: readonly string[]): string =>
     names.map((name, i) => `${name}: {command: x${i === 0 ? '' : `, after: ${names[i - 1]}`}}`).join('\n')
+
   const names = Array.from({ length: 40 }, (_, i) => `job${i}`)
+
   is((await apply(chain(names), '--yes')).problems, '')
   is((await apply(chain(names.toReversed()), '--yes')).problems, '')
   is((await apply('last: {command: x}', '--prune', '--yes')).problems, '')
@@ -136,6 +143,7 @@ test('a file can reverse a chain of jobs that run one after the other', async ()
 
 test('after a change has failed, no further change begins, and the error says what to do', async () => {
   const jobs = Array.from({ length: 200 }, (_, i) => `job${i}: {command: x}`)
+
   const running = start(['job', 'apply', '-'], {
     isStdinTerminal: true,
     input: jobs.join('\n'),
@@ -145,6 +153,7 @@ test('after a change has failed, no further change begins, and the error says wh
       return 'yes'
     },
   })
+
   is(await running.code, 4)
   match(
     running.problems.join('\n'),
@@ -157,6 +166,7 @@ test('apply warns if a job is to run after a job that does not exist', async () 
     (await apply('late: {command: x, after: typo}', '--yes')).problems,
     /'late'.* there is no job 'typo'$/,
   )
+
   await apply('backup: {command: x}\nverify: {command: x, after: backup}', '--yes')
   match(
     (await apply('dump: {command: x}\nverify: {command: x, after: backup}', '--prune', '--yes')).problems,
@@ -169,29 +179,37 @@ test('on a terminal, apply asks for confirmation, and ends after the changes', a
   const file = join(temporaryFolder('jobs'), 'jobs.yaml')
   writeFileSync(file, 'new: {command: x}')
   const terminal = openTerminal(`job apply ${file} --prune`)
+
   // The terminal stays open, but `apply` must not wait for more input.
   terminal.stdin.write('yes\n')
+
   match(await text(terminal.stdout), /Change \d+ jobs?\? \[y\/N\] .* changed\r\n$/s)
   is(await exported(), 'new:\n  command: x')
 })
 
 test('import warns about a password, without repeating it', async () => {
   const input = 'PGPASSWORD=hunter2\n0 2 * * * pg_dump\n'
+
   const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+
   equal([await code, problems.length], [0, 1])
   match(problems[0] ?? '', /^PGPASSWORD looks like a password(?!.*hunter2).*envFiles/)
 })
 
 test('import warns about a line that does nothing under systemd', async () => {
   const input = '0 2 * * * test -e /run/systemd/system || scrub\n0 3 * * * backup\n'
+
   const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+
   equal([await code, problems.length], [0, 1])
   match(problems[0] ?? '', /^The job 'scrub' .*systemd/)
 })
 
 test('a file exports, sets and keeps the paused state', async () => {
   const show = async (): Promise<string> => (await finish('job', 'export', 'nap')).out.join('\n')
+
   await apply('nap: { command: sleep, paused: true }', '--yes')
+
   is(await show(), 'nap:\n  command: sleep\n  paused: true')
   for (const file of [await show(), 'nap: { command: sleep }']) {
     match((await apply(file, '--yes')).text, 'up to date')
@@ -206,13 +224,16 @@ test('a file exports, sets and keeps the paused state', async () => {
 test('a file may have merge keys, and unquoted numbers where a job needs strings', async () => {
   const file = `web-a: &web { command: true, retries: 2, env: { PORT: 8080, VERSION: 1.10, DEBUG: true } }
 web-b: { <<: *web, retries: 3 }`
+
   is((await apply(file, '--yes')).problems, '')
+
   const { spec } = JSON.parse((await finish('job', 'show', 'web-b', '--json')).out[0] ?? '')
   equal(spec, { command: 'true', env: { PORT: '8080', VERSION: '1.10', DEBUG: 'true' }, retries: 3 })
 })
 
 test('a definition that cannot work is rejected', async () => {
   const request = (headers: string): string => `request: { url: 'http://a', ${headers} }`
+
   for (const [fields, problem] of [
     ['command: a, every: 1m, delay: 2m', /'delay' must not be longer/],
     ["command: a, cron: '0,5 * * * *', delay: 10m", /'delay' must not be longer/],
@@ -231,18 +252,22 @@ test('a job whose cause cannot occur is reported', async () => {
   const file = `cause: { command: a }
 cause-next: { command: a, after: cause }
 cause-late: { command: a, after: cause, on: overdue }`
+
   match((await apply(file, '--yes')).problems, /'cause-late' .* 'cause' has no overdueAfter/)
   match((await finish('job', 'delete', 'cause')).problems.join(), /'cause-next' .* there is no job 'cause'/)
   match((await finish('job', 'ls', 'cause-next')).out.join(), "but there is no job 'cause'")
+
   await waitUntil(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
 })
 
 test('import reads the files of a directory that cron reads', async () => {
   const directory = join(temporaryFolder('cron'), 'etc/cron.d')
+
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, 'one'), 'MODE=fast\n0 1 * * * ann backup\n')
   for (const name of ['two', 'two.dpkg-old']) writeFileSync(join(directory, name), '0 2 * * * bob backup\n')
   const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
+
   equal(parseJobFile(out.join('\n'), 'imported'), {
     one: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
     two: { cron: '0 2 * * *', command: 'backup', user: 'bob' },
@@ -255,11 +280,13 @@ test('logs prints the run that has failed, of a job that runs on every node', as
   const marker = join(temporaryFolder('every'), 'first')
   const command = `echo run $QUORATE_RUN; [ $((QUORATE_RUN % 3)) != $(cat ${marker}) ]`
   await apply(JSON.stringify({ fleet: { nodes: 'every', command } }), '--yes')
+
   // Another run fails each time, so the newest is not always the failed one.
   for (const remainder of [0, 1]) {
     writeFileSync(marker, `${remainder}`)
     await finish('job', 'run', 'fleet', '--wait')
     const { out, problems } = await finish('job', 'logs', 'fleet')
+
     is(Number(out[0]?.slice(4)) % 3, remainder)
     match(problems.join(), /on node \d: failed/)
   }

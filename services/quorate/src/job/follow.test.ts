@@ -10,16 +10,19 @@ test('if output is missing in the middle of a line, the text after it begins a n
     { type: 'output', text: 'ee\nfour\n', missed: 5 },
     { type: 'end', run: { status: 'succeeded' } as RunInfo },
   ]
+
   const client = {
     follow: async function* () {
       yield* events
     },
   } as unknown as JobClient
+
   const printed: string[] = []
   const io = {
     out: async (line: string) => void printed.push(line),
     problem: (line: string) => void printed.push(`! ${line}`),
   } as Io
+
   is(await followRun(client, 1, io), 0)
   equal(printed, ['one', 'tw', '! 5 characters of the output are no longer kept', 'ee\nfour'])
 })

@@ -29,6 +29,7 @@ test.before(async (context) => {
   })
   await waitUntil(() => stateOf(context).jobs.nodes.size === 3)
 })
+
 test.after(async ({ nodes, folder }) => {
   await nodes.close()
   rmSync(folder, { recursive: true })
@@ -61,10 +62,13 @@ test('runs that wait for their locks take no place, and use up no attempts', asy
   const locks = ['a', 'a', 'a', 'b', 'c', 'd', 'e']
   const held = await Promise.all([...new Set(locks)].map((lock) => hold(context, lock)))
   const runs = []
+
   for (const lock of locks) runs.push(await start(context, { lock, whenLost: 'fail' }))
   await untilWaiting(context, locks.length)
+
   match(find(context, runs[0] as number).message, "Waits for the lock 'a'")
   is((await ended(context, await start(context, {}))).status, 'succeeded')
+
   for (const { release } of held) release()
   for (const run of runs) {
     const { status, attempt } = await ended(context, run)
@@ -75,12 +79,15 @@ test('runs that wait for their locks take no place, and use up no attempts', asy
 test('a run keeps its turn among the others that wait for its lock', async (context) => {
   const first = await hold(context, 'turn')
   const run = await start(context, { lock: 'turn' })
+
   await untilWaiting(context, 1)
   const later = hold(context, 'turn')
   await untilWaiting(context, 2)
   first.release()
   const { release } = await later
+
   ok(find(context, run).startedMs !== null)
+
   release()
   await ended(context, run)
 })
@@ -88,15 +95,18 @@ test('a run keeps its turn among the others that wait for its lock', async (cont
 test('a run does not hold its lock while it waits for a place', async (context) => {
   const first = await hold(context, 'full')
   const run = await start(context, { lock: 'full' })
+
   await untilWaiting(context, 1)
   const file = join(context.folder, 'end')
   for (const _ of context.nodes.nodes) {
     const other = await start(context, { command: `until test -e ${file}; do sleep 0.02; done` })
     await waitUntil(() => find(context, other).status === 'running')
   }
+
   first.release()
   const { release } = await hold(context, 'full')
   is(find(context, run).status, 'waiting')
+
   release()
   writeFileSync(file, '')
   is((await ended(context, run)).status, 'succeeded')
@@ -105,9 +115,12 @@ test('a run does not hold its lock while it waits for a place', async (context) 
 test('a run that is stopped leaves the queue of its lock', async (context) => {
   const { release } = await hold(context, 'stop')
   const run = await start(context, { lock: 'stop' })
+
   await untilWaiting(context, 1)
   await jobsOf(context).stopRun({ run, by: 'ann' })
+
   is((await ended(context, run)).status, 'stopped')
+
   await untilWaiting(context, 0)
   release()
 })

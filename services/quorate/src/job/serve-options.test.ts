@@ -5,7 +5,9 @@ import { addJobOptions } from './serve-options.ts'
 
 test('the names in a list may have spaces after their commas', () => {
   const cli = addJobOptions(createCli('serve', ''))
+
   cli.parse(['--job-tags', 'db, ssd', '--job-kinds', 'command, request'], { from: 'user' })
+
   equal(cli.opts(), { jobTags: ['db', 'ssd'], jobKinds: ['command', 'request'] })
 })
 

@@ -13,7 +13,9 @@ test('the documentation shows a valid file', () => {
 
 test('the documentation describes all fields of a job', () => {
   const cells = [...documentation.matchAll(/^\| (`.*?`) \|/gm)].map(([, cell = '']) => cell)
+
   const described = cells.flatMap((cell) => [...cell.matchAll(/`(\w+)`/g)].map(([, field]) => field))
+
   equal(
     Object.keys(jobSpec.shape).filter((field) => !described.includes(field)),
     [],
@@ -27,7 +29,9 @@ test('a value that YAML could read as something else stays a text', () => {
 
 test('-0 is read as 0, as JSON stores it', () => {
   const { a } = parseJobFile('a: { handler: x, input: [-0] }', 'jobs.yaml')
+
   equal(a, { handler: 'x', input: [0] })
+
   // For `equal`, 0 and -0 are the same.
   const input = a?.input as number[]
   ok(Object.is(input[0], 0))
@@ -35,10 +39,12 @@ test('-0 is read as 0, as JSON stores it', () => {
 
 test('many jobs can refer to the same YAML anchor', () => {
   const others = Array.from({ length: 200 }, (_, i) => `job${i}: { command: x, env: *common }\n`)
+
   const jobs = parseJobFile(
     `first: { command: x, env: &common { LANG: C } }\n${others.join('')}`,
     'jobs.yaml',
   )
+
   equal(jobs['job199'], { command: 'x', env: { LANG: 'C' } })
 })
 

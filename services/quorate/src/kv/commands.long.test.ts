@@ -12,6 +12,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   process.env['QUORATE_URL'] = urlsOf(context.nodes).join(' ')
 })
+
 test.after(({ nodes }) => nodes.close())
 
 /** Runs a command that must succeed. Returns its output. */
@@ -32,6 +33,7 @@ test('a key can be put, read, listed and deleted', async () => {
   match((await done('put', 'app/size', '10'))[0] ?? '', /^app\/size: revision \d+$/)
   equal(await done('get', 'app/size'), ['10'])
   equal(await done('ls', 'app/'), ['app/size = 10'])
+
   const { revision, ...rest } = JSON.parse((await done('get', 'app/size', '--json'))[0] ?? '')
   equal([revision > 0, rest], [true, { key: 'app/size', value: '10', expiresAtMs: null }])
   equal(await done('delete', 'app/size'), ['app/size: deleted'])
@@ -46,9 +48,11 @@ test('exit codes say whether a key is missing or has another revision', async ()
       problems: ["There is no key 'no/key'"],
     })
   }
+
   const { revision } = JSON.parse((await done('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
   const late = await finish('kv', 'put', 'cas', 'b', '--if-absent')
   equal([late.code, late.problems], [4, [`The key has revision ${revision}`]])
+
   await done('put', 'cas', 'b', '--if-revision', `${revision}`)
   is((await finish('kv', 'delete', 'cas', '--if-revision', `${revision}`)).code, 4)
   equal(await done('get', 'cas'), ['b'])
@@ -73,6 +77,7 @@ test('a text file that is put from the standard input is printed as it was', asy
   is(await printed('file'), 'a\nb\n')
   is(await start(['kv', 'put', 'marked'], { input: '\ufeffa' }).code, 0)
   is(await printed('marked'), '\ufeffa')
+
   const typed = start(['kv', 'put', 'file'], { isStdinTerminal: true })
   equal([await typed.code, typed.problems[0]], [2, 'VALUE is missing.'])
 })
@@ -88,6 +93,7 @@ async function readBytes(key: string): Promise<Buffer> {
 test('a large binary file comes back byte for byte, also after a rollback', async () => {
   is(await start(['kv', 'put', 'binary'], { input: binary }).code, 0)
   equal(await done('ls', 'binary'), ['binary = (300,000 bytes of binary data)'])
+
   await done('put', 'binary', 'text')
   await done('rollback', 'binary')
   is(binary.equals(await readBytes('binary')), true)
@@ -95,7 +101,9 @@ test('a large binary file comes back byte for byte, also after a rollback', asyn
 
 test('history shows each change, and rollback returns to any of them until they are compacted', async () => {
   await done('put', 'old', 'a')
+
   equal(await done('rollback', 'old'), ['old: deleted'])
+
   await done('rollback', 'old')
   await done('put', 'old', 'b')
   const rows = (await done('history', 'old')).map((line) => line.split(/ +/))
@@ -104,9 +112,11 @@ test('history shows each change, and rollback returns to any of them until they 
     ['BY VALUE', 'anybody b', 'anybody a', 'anybody (deleted)', 'anybody a'],
   )
   equal(rows[0], ['REVISION', 'TIME', 'BY', 'VALUE'])
+
   const first = `${rows[4]?.[0]}`
   await done('rollback', 'old', '--to', first)
   equal(await done('get', 'old'), ['a'])
+
   await done('compact')
   is((await done('history', 'old', '--json')).length, 1)
   for (const args of [
@@ -125,14 +135,18 @@ test('an export restores deleted keys exactly, without those that have a lease',
     { key: 'copy/b', value: '/wA=', encoding: 'base64' },
     { key: 'copy/\ufffd', keyBase64: Buffer.from('copy/\xff', 'latin1').toString('base64'), value: 'é\n' },
   ].map((line) => JSON.stringify(line))
+
   const store = nodes.node(1).replica.part('store')
   const { settings } = store.state
+
   // The import must find parts that are small enough.
   await store.submit.$settings({ keysPerRequestMax: 2 })
   const imported = start(['kv', 'import', '-'], { input: lines.join('\n') })
   equal([await imported.code, imported.out], [0, ['Imported 3 keys']])
+
   await done('put', 'copy/lock', 'x', '--ttl', '600')
   await done('put', 'copy/lock', 'y', '--ttl', '600')
+
   // A rollback keeps the lease.
   await done('rollback', 'copy/lock')
   equal(await finish('kv', 'export', 'copy/'), {
@@ -141,6 +155,7 @@ test('an export restores deleted keys exactly, without those that have a lease',
     problems: ['Left out 1 key with a lease'],
   })
   equal(await done('delete', '--prefix', 'copy/'), ['Deleted 4 keys'])
+
   await store.submit.$settings(settings)
 })
 
@@ -167,6 +182,7 @@ test('watch prints keys and their changes', async () => {
   await done('delete', 'watched/a')
   await waitUntil(() => watch.out.length === 3)
   watch.interrupt()
+
   equal(
     [await watch.code, watch.out],
     [128 + 2, ['watched/a = 1', 'watched/a = two lines', 'watched/a deleted']],

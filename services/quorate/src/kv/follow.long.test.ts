@@ -15,6 +15,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   context.client = new StoreClient({ urls: [context.nodes.url(2)], token, ...timeouts })
 })
+
 test.after(async ({ nodes, client }) => {
   await client.close()
   await nodes.close()
@@ -28,7 +29,8 @@ test('the command sees whole transactions, and the files survive the absence of 
   client,
 }) => {
   const folder = temporaryFolder('follow')
-  const [files, log] = [join(folder, 'files'), join(folder, 'log')]
+  const files = join(folder, 'files')
+  const log = join(folder, 'log')
   const exec = `test ! -e ${files}/fail && echo $(cat ${files}/*) >> ${log}`
   const follow = () => start(['kv', 'follow', 'site/', '--to', files, '--exec', exec, '--url', nodes.url(1)])
   const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
@@ -63,6 +65,7 @@ test('a command that fails or hangs is reported, and runs again without a furthe
   client,
 }) => {
   const folder = temporaryFolder('follow')
+
   // The third run gets the file lock only if the children of the second one were killed, too.
   const exec = `cd ${folder}; echo >>runs
     case $(wc -l <runs) in 1) exit 3;; 2) flock lock sleep 999; exit;; esac; flock lock touch done`
@@ -71,6 +74,7 @@ test('a command that fails or hangs is reported, and runs again without a furthe
   const running = start(['kv', 'follow', 'retry/', ...options, '--url', nodes.url(2)])
   await waitUntil(() => existsSync(join(folder, 'done')))
   running.interrupt()
+
   is(await running.code, 130)
   match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
 })
@@ -80,7 +84,9 @@ test('an edited or deleted file is repaired without any change of a key, and the
   client,
 }) => {
   const folder = temporaryFolder('follow')
-  const [files, log] = [join(folder, 'files'), join(folder, 'log')]
+  const files = join(folder, 'files')
+  const log = join(folder, 'log')
+
   await putAll(client, { 'repair/a': '1', 'repair/b': '2' })
   const exec = `echo $(cat ${files}/*) >> ${log}`
   const running = start(['kv', 'follow', 'repair/', '--to', files, '--exec', exec, '--url', nodes.url(2)])
@@ -91,6 +97,7 @@ test('an edited or deleted file is repaired without any change of a key, and the
   await shows('12\n12\n')
   running.interrupt()
   await running.code
+
   equal([readFileSync(log, 'utf8'), running.out], ['12\n12\n', ['Updated 2 files', 'Updated 2 files']])
 })
 

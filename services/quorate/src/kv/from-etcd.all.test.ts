@@ -39,7 +39,8 @@ async function findCompacted(url: string, start_revision: number): Promise<numbe
 
 test('keys and leases move with their revisions, from an etcd and back, also as a user of etcd', async () => {
   const folder = temporaryFolder('import')
-  const [server, root] = [certify(folder, 'server'), certify(folder, 'root')]
+  const server = certify(folder, 'server')
+  const root = certify(folder, 'root')
   // etcd's gateway may connect to the secure port, with the server's certificate.
   const trusted = join(folder, 'trusted.pem')
   writeFileSync(trusted, Buffer.concat([root.cert, server.cert].map((file) => readFileSync(file))))
@@ -54,8 +55,11 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   process.env['QUORATE_URL'] = nodes.url(1)
   const post = async (path: string, body: object, url = etcd.url): Promise<Message> => {
     const response = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })
+
     const text = await response.text()
+
     is(response.status, 200, text)
+
     return JSON.parse(text)
   }
   const readAll = async (url: string) => {
@@ -114,9 +118,11 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     const progress = (text: string): void => {
       if (text.startsWith(step)) late ??= post(path, change)
     }
+
     const running = start([...from, '--replace'], { progress })
     is(await running.code, 1)
     match(running.problems.join(), expected, running.problems.join())
+
     await late
     is((await finish('kv', 'get', 'own')).code, step === 'Checked' ? 0 : 3)
   }
@@ -135,18 +141,24 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   await run(peers.etcdctl, [`--endpoints=${nodes.url(1)}`, 'snapshot', 'save', snapshot])
   for (const bump of [0, 1_000]) {
     await using restored = await startEtcd(undefined, { snapshot, bump })
+
     equal(await readAll(restored.url), await readAll(nodes.url(1)))
     is(await findCompacted(restored.url, revision + 2), revision + 2 + (bump || 1))
+
     await post('lease/revoke', { ID: 7 }, restored.url)
     is((await post('kv/range', { key: base64('odd/lock') }, restored.url))['kvs'], undefined)
+
     // This makes bbolt merge the pages that we wrote.
     const { header } = await post('kv/deleterange', { key: 'AA==', range_end: 'AA==' }, restored.url)
+
     await post(
       'kv/compaction',
       { revision: (await post('kv/put', put('a', 'b'), restored.url))['header'].revision, physical: true },
       restored.url,
     )
+
     ok(header.revision > revision)
+
     await post('maintenance/defragment', {}, restored.url)
   }
 
@@ -217,12 +229,17 @@ async function openBoth(config: object) {
     'ann',
     '--replace',
   ]
+
   return {
-    ...{ ctl, store, args },
+    ctl,
+    store,
+    args,
     /** The import and its dry run must fail alike, and leave even the history. */
     async checkFailure(expected: RegExp, ...more: string[]): Promise<void> {
       const before = store.state.revision
+
       const [dry, real] = [await finish(...args, ...more, '--dry-run'), await finish(...args, ...more)]
+
       equal([store.state.revision, store.state.compacted], [before, 0])
       match(real.problems.join(), expected)
       ok(real.code !== 0)
@@ -243,24 +260,29 @@ for (const [name, [prepare, config, expected]] of Object.entries(misfits)) {
 test('an import fails before it changes anything if the owner, a lease or the alarm is in the way', async () => {
   await using both = await openBoth({})
   const { ctl, store, args, checkFailure } = both
+
   await checkFailure(/is no identity/, '--lease-owner', 'nobody')
   await store.submit.setAlarm(true)
   await checkFailure(/NOSPACE/)
   await store.submit.setAlarm(false)
   const [, hex] = (await ctl('lease', 'grant', '3600')).split(' ')
   await ctl('put', 'a', 'x', `--lease=${hex}`)
-  const [id, caller] = [BigInt(`0x${hex}`), { name: 'bob', hasShare: false }]
+  const id = BigInt(`0x${hex}`)
+  const caller = { name: 'bob', hasShare: false }
   await store.submit.grant({ id, ttlMs: 3_600_000, caller })
   const put = { type: 'put', key: 'b', value: Buffer.of(), lease: id } as const
   await store.submit.transact({ comparisons: [], success: [put], failure: [], caller })
   await checkFailure(/belongs to 'bob'/, '--etcd-prefix', 'a')
+
   // Without the prefix, the lease loses its key first.
   is((await finish(...args)).code, 0)
 })
 
 test('more leases without keys than one request may have are imported', async () => {
   await using both = await openBoth({ keysPerRequestMax: 2 })
+
   for (let count = 0; count < 3; count++) await both.ctl('lease', 'grant', '3600')
+
   match((await finish(...both.args)).out.join(), 'Imported 1 key and 3 leases')
 })
 

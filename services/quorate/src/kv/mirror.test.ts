@@ -23,6 +23,7 @@ function open() {
   const around = temporaryFolder('mirror')
   const root = join(around, 'root')
   const mirror = new Mirror(root, 'app/')
+
   return {
     around,
     root,
@@ -39,6 +40,7 @@ function open() {
 
 test('no key can name a file outside of the folder, or a file of the program', () => {
   const { around, update, list } = open()
+
   const hostile = [
     '../out',
     'a/../../out',
@@ -51,25 +53,31 @@ test('no key can name a file outside of the folder, or a file of the program', (
     '.quorate/files.json',
     'x'.repeat(256),
   ]
+
   equal(update({ ...Object.fromEntries(hostile.map((path) => [path, 'x'])), '..a': 'x' }), hostile)
   equal(list(around), ['root', 'root/..a'])
 })
 
 test('a key that is also a folder gets its file when the folder has gone', () => {
   const { root, update, list } = open()
+
   update({ a: 'file' })
+
   equal([update({ a: 'file', 'a/b/c': 'x' }), list()], [['a'], ['a', 'a/b', 'a/b/c']])
   equal([update({ a: 'file' }), readFileSync(join(root, 'a'), 'utf8')], [[], 'file'])
 })
 
 test('symbolic links are never followed, neither to write nor to delete', () => {
   const { around, root, update } = open()
-  const [outside, target] = [join(around, 'outside'), join(around, 'outside/file')]
+  const outside = join(around, 'outside')
+  const target = join(around, 'outside/file')
+
   mkdirSync(outside)
   writeFileSync(target, 'kept')
   symlinkSync(outside, join(root, 'folder'))
   symlinkSync(target, join(root, 'link'))
   equal(update({ 'folder/file': 'x', link: 'x', 'swapped/file': 'x' }), ['folder/file'])
+
   renameSync(join(root, 'swapped'), join(around, 'moved'))
   symlinkSync(outside, join(root, 'swapped'))
   update({ link: 'x' })
@@ -79,21 +87,25 @@ test('symbolic links are never followed, neither to write nor to delete', () => 
 test('a file is replaced as a whole, and keeps its permissions', () => {
   const { root, update } = open()
   const file = join(root, 'secret')
+
   update({ secret: 'a' })
   chmodSync(file, 0o600)
   const before = statSync(file)
   update({ secret: 'b' })
+
   is(statSync(file).mode, before.mode)
   not.equal(statSync(file).ino, before.ino)
 })
 
 test('a later process deletes the files of deleted keys, and no others', () => {
   const { root, update, list } = open()
+
   update({ 'a/gone': 'x', 'b/gone': 'x', kept: 'x' })
   writeFileSync(join(root, 'a/foreign'), '')
   const later = new Mirror(root, 'app/')
   is(later.isUnsettled, true)
   equal([update({ kept: 'x', a: 'x' }, later), list()], [['a'], ['a', 'a/foreign', 'kept']])
+
   later.settle()
   const last = new Mirror(root, 'app/')
   update({ kept: 'x' }, last)
@@ -106,7 +118,9 @@ if (!isRoot) console.log("The test with other users' files is skipped. It needs 
 const rootTest = isRoot ? test : test.skip
 
 rootTest("an ordinary user keeps a file's owner and group, or else leaves the file as it is", () => {
-  const [user, ownGroup, other] = [60_001, 60_002, 60_003]
+  const user = 60_001
+  const ownGroup = 60_002
+  const other = 60_003
   const root = temporaryFolder('mirror')
   chownSync(root, user, user)
   const owners = {
@@ -115,13 +129,16 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
     owner: [other, ownGroup],
     unread: [other, other],
   } as const
+
   for (const [name, [uid, gid]] of Object.entries(owners)) {
     writeFileSync(join(root, name), 'old', { mode: 0o640 })
     chownSync(join(root, name), uid, gid)
   }
+
   const groups = process.getgroups?.() ?? []
   setGroups([ownGroup])
   setEffectiveUser(user)
+
   try {
     const { rejections } = new Mirror(root, 'app/').update(
       new Map(Object.keys(owners).map((name) => [name, 'new'])),
@@ -131,6 +148,7 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
     setEffectiveUser(0)
     setGroups(groups)
   }
+
   for (const [name, ids] of Object.entries(owners)) {
     const { uid, gid } = statSync(join(root, name))
     equal([uid, gid, readFileSync(join(root, name), 'utf8')], [...ids, name === 'own' ? 'new' : 'old'])
@@ -140,6 +158,7 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
 test('an update with the same values repairs edited and deleted files, also if the whole folder is gone', () => {
   const { root, update, list } = open()
   const values = { a: '1', 'b/c': '2' }
+
   for (const damage of [
     () => writeFileSync(join(root, 'a'), 'x'),
     () => rmSync(join(root, 'b/c')),
@@ -148,9 +167,12 @@ test('an update with the same values repairs edited and deleted files, also if t
     update(values)
     damage()
     update(values)
+
     equal([list(), readFileSync(join(root, 'a'), 'utf8')], [['a', 'b', 'b/c'], '1'])
   }
+
   update({})
+
   equal(list(), [])
 })
 

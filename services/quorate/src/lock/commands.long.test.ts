@@ -32,6 +32,7 @@ test.before(async (context) => {
   context.client = new LockClient({ urls: context.urls, ...timeouts })
   context.session = await context.client.openSession({ ttlMs: 60_000 })
 })
+
 test.after(async ({ client, nodes }) => {
   await client.close()
   await nodes.close()
@@ -48,7 +49,9 @@ const read = (path: string): string => {
 
 test('run holds the lock while the command runs, and returns the exit code of the command', async (context) => {
   const script = `echo $QUORATE_LOCK_NAME $QUORATE_LOCK_TOKEN > ${file}; exit 7`
+
   equal(await finish('lock', 'run', 'a/b', '--', 'sh', '-c', script), { code: 7, out: [], problems: [] })
+
   const [name, token] = readFileSync(file, 'utf8').trim().split(' ')
   equal([name, Number(token) > 0], ['a/b', true])
   is((await context.client.get('a/b')).holders.length, 0)
@@ -57,25 +60,32 @@ test('run holds the lock while the command runs, and returns the exit code of th
 
 test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
   const command = ['--', 'sh', '-c', `echo "token: $QUORATE_TOKEN" >> ${file}.token`]
+
   process.env['QUORATE_TOKEN'] = 'secret'
+
   try {
     for (const options of [[], ['--pass-token']]) await finish('lock', 'run', 'a', ...options, ...command)
   } finally {
     delete process.env['QUORATE_TOKEN']
   }
+
   is(read(`${file}.token`), 'token: \ntoken: secret\n')
 })
 
 test('run reports why it could not run the command', async (context) => {
   await using _ = await context.session.acquire('taken')
+
   const late = await finish('lock', 'run', 'taken', '--timeout', '0.02', '--', 'true')
   equal([late.code, late.problems.length], [124, 1])
   match(late.problems[0] ?? '', /: held by .* on .* \(pid \d+\)/)
+
   // A bare name would give 126 if a folder in PATH is unreadable, as with flock(1).
   const absent = await finish('lock', 'run', 'x', '--', './nosuch')
   equal([absent.code, absent.problems], [127, ['quorate: Command not found: ./nosuch']])
+
   const folder = await finish('lock', 'run', 'x', '--', '/')
   equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
+
   const waiting = start(['lock', 'run', 'taken', ...lasting, '--', 'true'])
   await waitUntil(async () => (await context.client.get('taken')).waiting > 0)
   const asking = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
@@ -83,6 +93,7 @@ test('run reports why it could not run the command', async (context) => {
     each.interrupt()
     is(await each.code, 128 + 2)
   }
+
   is((await context.client.get('taken')).waiting, 0)
 })
 
@@ -94,8 +105,10 @@ test('others see the host and the name of the program that holds a lock, but not
   const who = `sh on ${hostname()} (pid ${process.pid})`
   const late = await finish('lock', 'run', 'seen', '--timeout', '0', '--', 'true')
   match(late.problems[0] ?? '', `: held by ${who}`)
+
   const [line = ''] = (await finish('lock', 'ls', 'seen')).out
   is(line.endsWith(`: ${who}`), true, line)
+
   await finish('lock', 'release', 'seen', '--force')
   is(await holder.code, 123)
 })
@@ -103,18 +116,24 @@ test('others see the host and the name of the program that holds a lock, but not
 test('run keeps waiting while no node answers', async (context) => {
   const taken = await context.session.acquire('away')
   const relay = await Relay.open(context.urls[0] ?? '')
+
   // The client gives up its session when no node has answered for 10 s: `--ttl` minus `--grace`.
   const times = ['--ttl', '11', '--grace', '1']
   const run = () => start(['lock', 'run', '--url', relay.url, 'away', ...times, '--', 'sh', '-c', 'exit 7'])
-  const [running, interrupted] = [run(), run()]
+  const running = run()
+  const interrupted = run()
+
   await waitUntil(async () => (await context.client.get('away')).waiting >= 2)
   relay.hang()
   interrupted.interrupt()
   equal([await interrupted.code, interrupted.problems], [128 + 2, []])
+
   const problems = (): string[] => running.problems.filter((line) => !line.startsWith('quorate: Waiting for'))
   await waitUntil(() => problems().length > 0)
   match(problems()[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
+
   const { state, submit } = context.nodes.node(1).replica.part('locks')
+
   // With this limit, no new session can open until the old ones have expired. `run` must try until then.
   await submit.$settings({ ...state.settings, sessionsPerClientMax: 2 })
   relay.goOn()
@@ -130,6 +149,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   const { state, submit } = nodes.node(1).replica.part('locks')
   const taken = await session.acquire('full')
   const first = session.acquire('full')
+
   await waitUntil(async () => (await client.get('full')).waiting === 1)
   await submit.$settings({ ...state.settings, waitersPerLockMax: 1 })
   const running = start([
@@ -144,24 +164,29 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
     '-c',
     'exit 7',
   ])
+
   await waitUntil(() => running.problems.length === 1)
   await taken.release()
   await (await first).release()
   await submit.$settings(state.settings)
+
   equal([await running.code, running.problems.length], [7, 1])
 })
 
 for (const isStdinTerminal of [false, true]) {
   test(`a command and its children end when the lock is lost${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
     const deaf = `trap "" TERM; echo $$ > ${file}; while :; do sleep 1; done`
+
     rmSync(file, { force: true })
     const script = `sh -c '${deaf}'; true`
     const args = ['lock', 'run', 'lost', ...lasting, '--grace', '0.1', '--', 'sh', '-c', script]
     const running = start(args, { isStdinTerminal })
     await waitUntil(() => read(file) !== '')
+
     equal((await finish('lock', 'release', 'lost', '--force')).out, ['lost: taken from 1 holder'])
     is(await running.code, 123)
     match(running.problems[0] ?? '', /^quorate: The lock 'lost' is lost, .* operator/)
+
     // A process that has ended stays a zombie until its parent collects its exit code.
     await waitUntil(() => /^$|\) Z /.test(read(`/proc/${read(file).trim()}/stat`)))
   })
@@ -175,12 +200,14 @@ for (const isStdinTerminal of [false, true]) {
     const running = start(args, { isStdinTerminal })
     await waitUntil(() => read(file).endsWith('\n'))
     const pid = Number(read(file))
+
     // Simulates a command under sudo: only root may signal it.
     const { kill } = process
     process.kill = (to, signal) => {
       if (Math.abs(to) === pid) throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' })
       return kill(to, signal)
     }
+
     try {
       await finish('lock', 'release', 'foreign', '--force')
       is(await running.code, 123)
@@ -213,12 +240,14 @@ test('run can share a lock and take permits of a semaphore', async (context) => 
 
 test('ls, show and watch print who holds what', async (context) => {
   await using lock = await context.session.acquire('listed', { value: 'host3' })
+
   const line = `listed: held by ${context.session.id} (token ${lock.token}): host3`
   equal((await finish('lock', 'ls', 'list')).out, [line])
   equal((await finish('lock', 'show', 'listed')).out, [
     `${line}\n  holder  ${context.session.id} (exclusive, token ${lock.token}): host3`,
   ])
   is(JSON.parse((await finish('lock', 'show', 'listed', '--json')).out[0] ?? '').holders[0].value, 'host3')
+
   const watch = start(['lock', 'watch', 'listed'])
   await waitUntil(() => watch.out.length === 1)
   await lock.release()
@@ -238,12 +267,15 @@ test('show prints how many permits each holder has', async (context) => {
 
 test('ls says why nobody gets a lock that is blocked after its holder was lost', async ({ client, urls }) => {
   const session = await client.openSession({ ttlMs: 60_000, lockDelayMs: 60_000 })
+
   await session.acquire('delayed')
+
   await fetch(`${urls[0]}/commands/locks/endSession`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ session: session.id }),
   })
+
   equal((await finish('lock', 'ls', 'delayed')).out, [
     'delayed: held by nobody; blocked for a while, because a holder lost its session',
   ])
@@ -256,11 +288,13 @@ test('control characters in names do not reach the terminal', async (context) =>
 
 test('`lock elect` leads until it is interrupted, and observers see the change', async () => {
   const observer = start(['lock', 'elect', 'chief'])
+
   await waitUntil(() => observer.out.length === 1)
   const leader = start(['lock', 'elect', 'chief', 'host3'])
   await waitUntil(() => observer.out.length === 2)
   leader.interrupt()
   is(await leader.code, 128 + 2)
+
   await waitUntil(() => observer.out.length === 3)
   observer.interrupt()
   is(await observer.code, 128 + 2)
@@ -270,9 +304,11 @@ test('`lock elect` leads until it is interrupted, and observers see the change',
 test('observers see a leader without a value', async ({ session }) => {
   await using lock = await session.acquire('nameless')
   const observer = start(['lock', 'elect', 'nameless'])
+
   await waitUntil(() => observer.out.length === 1)
   observer.interrupt()
   await observer.code
+
   equal(observer.out, [`leader: ${session.id} (token ${lock.token})`])
 })
 
@@ -294,6 +330,7 @@ test('a name that begins with - can be given after --', async (context) => {
     out: [],
     problems: [],
   })
+
   await using _ = await context.session.acquire('-x')
   match((await finish('lock', 'show', '--', '-x')).out[0] ?? '', /^-x: held by/)
   equal((await finish('lock', 'release', '--force', '--', '-x')).out, ['-x: taken from 1 holder'])
@@ -302,6 +339,7 @@ test('a name that begins with - can be given after --', async (context) => {
 
 test('run and release print one line that says why they failed', async () => {
   const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--grace', '400', '--', 'true')
+
   equal([long.code, long.problems.length], [125, 1])
   match(long.problems[0] ?? '', /ttlMs must be from 2000 to 300000 \(got 1200000\)/)
   equal(await finish('lock', 'release', 'nobody', '--force'), {

@@ -11,6 +11,7 @@ test('at a terminal, a signal reaches the command even if the helper process `ca
   using _ = forwardSignals({ kill } as unknown as ChildProcess, { isStdinTerminal: true, ignoredSignals: [] })
   const killed = once(command, 'killed')
   process.emit('SIGTERM', 'SIGTERM')
+
   equal(await killed, ['SIGTERM'])
 })
 

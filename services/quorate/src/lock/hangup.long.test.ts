@@ -17,6 +17,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   process.env['QUORATE_URL'] = urlsOf(context.nodes).join(' ')
 })
+
 test.after(({ nodes }) => nodes.close())
 
 const root = temporaryFolder('hangup')
@@ -51,6 +52,7 @@ async function survives(line: string): Promise<boolean> {
     string,
     string,
   ]
+
   // A signal that quorate has passed on arrives within the last second.
   const work = `echo $PPID $$ >${pids}.new; mv ${pids}.new ${pids}; until [ -e ${go} ]; do sleep 0.05; done; sleep 1; touch ${done}`
   writeFileSync(join(folder, 'work'), work)
@@ -61,6 +63,7 @@ async function survives(line: string): Promise<boolean> {
   const run = `lock run ${folder} --ttl 60 -- sh ${folder}/work`
   terminal.stdin.write(`${line.replace('RUN', run).replace('LOG', `${folder}/log`)}\n`)
   await waitUntil(() => existsSync(pids))
+
   // The terminal closes with this process. The kernel sends SIGHUP to bash, which sends it to its jobs.
   terminal.kill('SIGKILL')
   await once(terminal, 'exit')

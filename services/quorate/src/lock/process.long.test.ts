@@ -36,6 +36,7 @@ test.before(async (context) => {
   process.env['QUORATE_URL'] = urls.join(' ')
   context.client = new LockClient({ urls, ...timeouts })
 })
+
 test.after(async ({ client, nodes }) => {
   await client.close()
   await nodes.close()
@@ -66,8 +67,11 @@ test('a lost lock also ends the command of a nested `quorate lock run`, even if 
   const running = start(output, 'run', 'mute', ...lasting, '--grace', '0.2', '--', ...further)
   const pid = Number(await firstLine(running))
   const ended = once(running, 'exit')
+
   await context.client.forceRelease('mute')
+
   equal(await ended, [123, null])
+
   await waitUntil(() => hasEnded(pid))
 })
 
@@ -75,10 +79,12 @@ test('if quorate is paused, its command ends before others get the lock', async 
   const running = start(['pipe', 'pipe'], 'run', 'late', '--ttl', '15', '--', ...deaf)
   const ended = once(running, 'exit')
   const pid = Number(await firstLine(running))
+
   running.kill('SIGSTOP')
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('late')
   ok(hasEnded(pid))
+
   running.kill('SIGCONT')
   equal(await ended, [123, null])
 })
@@ -90,9 +96,11 @@ test('if a signal ends a shell, its commands have time to clean up before others
   const ended = once(running, 'exit')
   const pid = Number(await firstLine(running))
   const rest = text(running.stdout as NonNullable<typeof running.stdout>)
+
   running.kill('SIGTERM')
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('cleaned')
+
   ok(hasEnded(pid))
   equal([await rest, await ended], ['cleaned\n', [128 + 15, null]])
 })
@@ -102,12 +110,15 @@ test('Ctrl-C after another signal does not kill the commands of a shell while th
   const script = ['sh', '-c', 'sh -c "$0"; true', job]
   const running = start(['pipe', 'pipe'], 'run', 'twice', ...lasting, '--grace', '50', '--', ...script)
   const ended = once(running, 'exit')
+
   await firstLine(running)
   const rest = text(running.stdout as NonNullable<typeof running.stdout>)
   running.kill('SIGTERM')
+
   // main.ts ignores a signal that follows another one within half a second.
   await sleep(600)
   running.kill('SIGINT')
+
   equal([await rest, await ended], ['cleaned\n', [128 + 15, null]])
 })
 
@@ -122,7 +133,8 @@ test('the commands of a shell end when quorate is killed, even if a signal has e
   const script = ['sh', '-c', 'echo $$; sh -c "$0"; true', `${deaf[2]}`]
   const running = start(['pipe', 'pipe'], 'run', 'shell', ...lasting, '--grace', '50', '--', ...script)
   const lines = createInterface(running.stdout as NonNullable<typeof running.stdout>)[Symbol.asyncIterator]()
-  const [shell, command] = [Number((await lines.next()).value), Number((await lines.next()).value)]
+  const shell = Number((await lines.next()).value)
+  const command = Number((await lines.next()).value)
   running.kill('SIGTERM')
   await waitUntil(() => !existsSync(`/proc/${shell}`))
   running.kill('SIGKILL')
@@ -131,7 +143,9 @@ test('the commands of a shell end when quorate is killed, even if a signal has e
 
 test('a failure to write the output is reported', async (context) => {
   await using session = await context.client.openSession({ ttlMs: 60_000 })
+
   await session.acquire('listed')
+
   const listing = start([openSync('/dev/full', 'w'), 'pipe'], 'ls')
   const told = text(listing.stderr as NonNullable<typeof listing.stderr>)
   equal(await once(listing, 'exit'), [1, null])
@@ -161,21 +175,26 @@ for (const hasTerminal of [false, true]) {
     const running = spawn(file, args, { env, detached: true, stdio: ['ignore', 'pipe', 'inherit'] })
     const ended = once(running, 'exit')
     const lines: string[] = []
+
     for await (const said of createInterface(running.stdout)) {
       lines.push(said.trim())
       const pid = Number(lines[0])
+
       if (lines.length === 1) {
         // A terminal signals only the whole group. Without a terminal, act like timeout(1), which signals the
         // program and then the group.
         if (!hasTerminal) process.kill(pid, 'SIGTERM')
         process.kill(-pid, 'SIGTERM')
       }
+
       if (lines.length === 2) {
         await waitUntil(() => !isPending(pid))
         process.kill(pid, 'SIGUSR2')
       }
     }
+
     await ended
+
     equal(lines.slice(1), ['SIGTERM', 'SIGUSR2'])
   })
 }
@@ -187,10 +206,12 @@ test('at a terminal, the command receives each signal once, whether it was sent 
   const running = spawn('script', ['-qec', line, '/dev/null'], { env, stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = once(running, 'exit')
   const lines: string[] = []
+
   for await (const said of createInterface(running.stdout)) {
     lines.push(said.trim())
     const pid = Number(lines[0])
     if (lines.length === 1) process.kill(-pid, 'SIGTERM')
+
     if (lines.length === 2) {
       // Quorate ignores this signal as a repetition of the first. But the signal still ends the `cat` that
       // detects signals to the whole group (see `GroupWitness`). Quorate must still forward the third signal,
@@ -198,10 +219,12 @@ test('at a terminal, the command receives each signal once, whether it was sent 
       await sleep(sameSignalMs / 2)
       process.kill(-pid, 'SIGTERM')
     }
+
     if (lines.length === 3) {
       await sleep(2 * sameSignalMs)
       process.kill(pid, 'SIGTERM')
     }
+
     if (lines.length === 4) {
       await sleep(2 * sameSignalMs)
       process.kill(-pid, 'SIGTERM')
@@ -209,21 +232,26 @@ test('at a terminal, the command receives each signal once, whether it was sent 
       process.kill(pid, 'SIGUSR2')
     }
   }
+
   await ended
+
   is(lines.filter((each) => each === 'SIGTERM').length, 4)
 })
 
 test('a signal ends a wait, and the request leaves the queue', async (context) => {
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('busy')
+
   for (const [signal, number] of [
     ['SIGQUIT', 3],
     ['SIGUSR1', 10],
     ['SIGUSR2', 12],
   ] as const) {
     const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
+
     await waitUntil(async () => (await context.client.get('busy')).waiting > 0)
     waiting.kill(signal)
+
     equal(await once(waiting, 'exit'), [128 + number, null])
     is((await context.client.get('busy')).waiting, 0)
   }
@@ -234,8 +262,10 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   const run = (...args: string[]) =>
     start(['pipe', 'pipe'], 'run', '--url', relay.url, ...lasting, 'hung', '--', ...args)
   const holder = run('sh', '-c', 'echo; exec sleep 60')
+
   await firstLine(holder)
-  const [patient, impatient] = [run('true'), run('true')]
+  const patient = run('true')
+  const impatient = run('true')
   await waitUntil(async () => (await context.client.get('hung')).waiting >= 2)
   relay.hang()
   const signalledMs = performance.now()
@@ -244,10 +274,12 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   const repeat = setInterval(() => impatient.kill('SIGINT'), 100)
   const first = await Promise.race(exits.map(async (exit, place) => [place, await exit]))
   clearInterval(repeat)
+
   equal(first, [2, [130, null]])
   for (const exit of exits) equal(await exit, [130, null])
   // Without a signal, the client tries for more than 10 s to close its session.
   ok(performance.now() - signalledMs < 10_000)
+
   await relay.close()
 })
 
@@ -262,6 +294,7 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
     ...options,
     '--',
   ]
+
   const running = start(
     ['pipe', 'pipe'],
     'run',
@@ -272,10 +305,12 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
     ...nested('outer'),
     'true',
   )
+
   match(
     await text(running.stderr as NodeJS.ReadableStream),
     /runs inside another one that holds the lock 'outer'/,
   )
+
   const sharing = start(
     ['pipe', 'pipe'],
     'run',
@@ -286,17 +321,21 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
     ...nested('both', '--shared'),
     'true',
   )
+
   equal(await once(sharing, 'exit'), [0, null])
 })
 
 test('a `lock run` that waits for five seconds says who holds the lock', async ({ client }) => {
   await using session = await client.openSession({ application: 'the holder', ttlMs: 60_000 })
+
   await session.acquire('busy')
+
   const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
   match(
     `${await once(waiting.stderr as NodeJS.ReadableStream, 'data')}`,
     "Waiting for the lock 'busy': held by the holder",
   )
+
   await session.close()
   await once(waiting, 'exit')
 })

@@ -43,6 +43,7 @@ test('the first node that answers sends the backup, which only its owner can rea
   const urls = ['--url', 'http://127.0.0.1:1', '--url', nodes.url(2)]
   const { code, out, problems } = await finish('backup', whole, ...urls, '--token', token, '--json')
   equal([code, problems], [0, []])
+
   const { size, mode } = statSync(whole)
   const { digest, snapshot } = JSON.parse((await finish('inspect', whole, '--json')).out.join())
   equal(JSON.parse(out.join()), { file: whole, bytes: size, digest, index: snapshot.index })
@@ -52,9 +53,11 @@ test('the first node that answers sends the backup, which only its owner can rea
 
 test("without a token, only the operator's socket gives a backup", async () => {
   const refused = await finish('backup', failing, '--url', nodes.url(1))
+
   is(refused.code, 1)
   match(refused.problems.join(), /as root .* or use the access token of an operator/)
   equal(readdirSync(empty), [])
+
   const socket = join(folder, 'operator')
   await using _ = await openOperatorSocket(nodes.node(1).app, socket)
   is((await finish('backup', join(folder, 'by-socket'), '--url', `unix:${socket}`)).code, 0)
@@ -62,7 +65,9 @@ test("without a token, only the operator's socket gives a backup", async () => {
 
 test('a truncated download leaves no file, even if HTTP reports a success', async () => {
   using proxy = await openProxy((_, response) => response.end(readFileSync(whole).subarray(0, -1)))
+
   const { code, out, problems } = await finish('backup', failing, '--url', proxy.url)
+
   equal([code, out, readdirSync(empty)], [1, [], []])
   match(problems.join(), /ends too early.* No file was left/)
 })
@@ -76,19 +81,24 @@ test('a download shows its progress under another name, and Ctrl-C removes it', 
   const { code, problems, interrupt } = start(['backup', failing, '--url', proxy.url], {
     progress: (text) => shown.push(text),
   })
+
   await waitUntil(() => shown.length > 0)
   match(shown.at(-1) ?? '', /^\d+ MiB written$/)
   match(readdirSync(empty).join(), /^\.file\.[\w-]+\.unfinished$/)
+
   interrupt()
   equal([await code, problems, shown.at(-1), readdirSync(empty)], [130, [], '', []])
 })
 
 test('`-` streams a backup, and fails if it is incomplete', async () => {
   const piped = start(['backup', '-', '--url', nodes.url(1), '--token', token])
+
   equal([await piped.code, piped.problems], [0, []])
+
   const file = join(folder, 'piped')
   writeFileSync(file, piped.bytes())
   match((await finish('replay', file)).out.join(), 'greeting')
+
   using proxy = await openProxy((_, response) => response.end(piped.bytes().subarray(0, -1)))
   is((await finish('backup', '-', '--url', proxy.url)).code, 1)
 })

@@ -26,7 +26,8 @@ await folder.runGroup('-small', { limits: smallLog }, async (replicas) => {
   // Snapshots are written in the background, and the tests need one that makes index 1 too old.
   while ((replicas[0]?.status.stored?.snapshot ?? 0) < 2) await note(replicas, 'b', 1)
 })
-const [full, small] = [folder.storage(1), folder.storage(1, '-small')]
+const full = folder.storage(1)
+const small = folder.storage(1, '-small')
 
 /** Runs a command that must succeed. Returns its output. */
 async function done(...args: string[]): Promise<string> {
@@ -43,6 +44,7 @@ async function fails(words: RegExp, ...args: string[]): Promise<void> {
 
 test('inspect prints the owner, the promises and the contents of a storage', async () => {
   const text = await done('inspect', small)
+
   for (const line of [
     /^replica +of group 'ledger' on node 1, machine 'ledger'$/m,
     /^group id +\d+, generation 0\.0$/m,
@@ -56,6 +58,7 @@ test('inspect prints the owner, the promises and the contents of a storage', asy
   ]) {
     match(text, line)
   }
+
   const found = JSON.parse(await done('inspect', full, '--json'))
   equal([found.snapshot, found.log.first, found.log.last], [null, 1, found.log.entries])
   equal([found.owner.nodeid, found.archives, found.digest], [1, [], null])
@@ -63,15 +66,19 @@ test('inspect prints the owner, the promises and the contents of a storage', asy
 
 test('log prints one line for each entry, and marks those that are not known to be committed', async () => {
   const lines = (await done('log', full)).split('\n')
+
   const view = /^1 {3}\S+ view \d+\.1, participants 1:\d+, 2:\d+, 3:\d+; members .*; protocol 1, machine 1$/
   match(lines.find((line) => line.includes(' view ')) ?? '', view)
+
   const note2 = lines.find((line) => line.includes("note('a1')")) ?? ''
   match(note2, /^\d+ [ ?] 20\d\d-\S+Z commands node 2, session \d+, number 1: note\('a1'\)$/)
   ok(lines.some((line) => line.includes("later({ word: 'x', afterMs: 3600000 })")))
+
   const found = JSON.parse(await done('inspect', full, '--json'))
   const unknown = lines.filter((line) => /^\d+ \?/.test(line)).length
   is(unknown, found.log.last - found.record.commit)
   equal((await done('log', full, '--from', '2', '--to', '3')).split('\n'), lines.slice(1, 3))
+
   const { last } = found.log
   const range = new RegExp(`no such entry: this log has entries 1 to ${last}$`)
   await fails(range, 'log', full, '--from', `${last + 1}`)
@@ -82,6 +89,7 @@ test('log prints how many commands of an entry it omits', async () => {
     await Promise.all(Array.from({ length: 50 }, (_, i) => replica?.submit.note(`m${i}`)))
   })
   const lines = (await done('log', folder.storage(1, '-many'))).split('\n')
+
   const shown = lines.join('').match(/note\(/g)?.length ?? 0
   const left = lines.reduce((sum, line) => sum + Number(/; … (\d+) more$/.exec(line)?.[1] ?? 0), 0)
   ok(left > 0)
@@ -98,12 +106,14 @@ test('log --json names the node of each command, even if the log has no VIEW ent
 
 test('replay prints the state at an index, including bytes, maps and tables', async () => {
   const { log, record } = JSON.parse(await done('inspect', full, '--json'))
+
   const text = await done('replay', full, '--machine', machine, '--to', String(log.last))
   match(text, new RegExp(`^index ${log.last}, digest \\d+, time 20\\S+Z, version 1\n`))
   match(text, /words: \[ 'a0', 'a1', 'a2', 'a3', 'a4', 'a5' \]/)
   match(text, /marks: Map\(6\) \{ 'a0' => 1/)
   match(text, /rows: Map\(6\) \{\s+'a0' => \{ word: 'a0' \}/)
   match(text, /last: bytes\(2\) 6135/)
+
   const { state, index } = JSON.parse(await done('replay', full, '--machine', machine, '--json'))
   is(index, record.commit)
   equal(state.marks.$map[0], ['a0', 1])
@@ -114,10 +124,13 @@ test('replay prints the state at an index, including bytes, maps and tables', as
 test('replay fails if the index or the machine does not exist', async () => {
   const { snapshot, log } = JSON.parse(await done('inspect', small, '--json'))
   const at = (index: number) => ['replay', small, '--machine', machine, '--to', String(index)]
+
   const oldest = new RegExp(`index 1 is too old: the oldest state available is ${snapshot.index}`)
   await fails(oldest, ...at(1))
+
   await done(...at(snapshot.index))
   await fails(/index \d+ is beyond the log: its last entry is \d+/, ...at(log.last + 1))
+
   const file = (name: string, content: string): string => {
     writeFileSync(folder.file(name), content)
     return folder.file(name)
@@ -128,6 +141,7 @@ test('replay fails if the index or the machine does not exist', async () => {
   await fails(/none.mjs exports no machine\. Export the result of defineMachine/, ...by(none))
   await fails(/absent.mjs does not exist/, ...by(folder.file('absent.mjs')))
   await fails(/could not be loaded: oh/, ...by(bad))
+
   const misspelt = file('misspelt.mjs', "import { raedFile } from 'node:fs'")
   await fails(/an export named 'raedFile'$/, ...by(misspelt))
   for (const content of ['export const a = 1', "import 'node:fs'"]) {
@@ -146,9 +160,11 @@ test('without --machine, replay uses the machine of quorate serve', async () => 
     storage: await openStorage({ path: own }),
     log: null,
   })
+
   await putKey(node.replica.part('store'), 'a', '1')
   await node.close()
   match(await done('replay', own), /keys: Map\(1\) \{ 'a' =>/)
+
   const other = await finish('replay', full)
   is(other.code, 2)
   match(other.problems[0] ?? '', /machine 'ledger'.*--machine/)
@@ -156,7 +172,9 @@ test('without --machine, replay uses the machine of quorate serve', async () => 
 
 test('a machine with another name or version is refused', async () => {
   const other = fileURLToPath(new URL('other-machines.test-support.ts', import.meta.url))
+
   const by = (name: string) => ['replay', full, '--machine', other, '--export', name]
+
   await fails(/belongs to the machine 'ledger', not to 'other'/, ...by('other'))
   await fails(/has version 1, but this build has version 4 .*First upgrade/, ...by('newer'))
   await fails(/as its default export\. Use --export newer or other/, 'replay', full, '--machine', other)
@@ -164,10 +182,12 @@ test('a machine with another name or version is refused', async () => {
 
 test('a storage can be backed up and restored', async () => {
   const file = folder.file('one.backup')
+
   match(
     await done('backup', file, '--storage', full),
     /one\.backup: [\d,]+ bytes, .* entry \d+\nsha256 [0-9a-f]{64}$/,
   )
+
   const { digest } = JSON.parse(await done('inspect', file, '--json'))
   match(await done('inspect', file), new RegExp(`^sha256 +${digest}$`, 'm'))
   is(await done('log', file), await done('log', full))
@@ -185,6 +205,7 @@ test('a storage can be backed up and restored', async () => {
     '--to',
     '0',
   )
+
   const to = folder.file('restored')
   const said = await done('restore', file, to, '--voters', '4,5', '--node', '5', '--group', 'g')
   match(said, /of group 'g' on node 5, .*\nnew group id \d+\nvoters 4, 5 by majority\n/)
@@ -193,6 +214,7 @@ test('a storage can be backed up and restored', async () => {
     /one with an empty data directory on each other node \(4\).*Never start a replica of the old group/,
   )
   match(said, /revoked after this backup are valid again/)
+
   const { record, log } = JSON.parse(await done('inspect', to, '--json'))
   equal([record.commit, record.certain, record.blank], [log.last, log.last, false])
   await fails(/is not empty\. Choose another directory/, 'restore', file, to)
@@ -205,12 +227,14 @@ test('archives can be read', async () => {
   const storage = await openStorage({ path })
   const stored = await storage.load()
   ok(stored)
+
   const { owner, record } = stored
   await new Promise<void>((resolve) => storage.write({ archive: true, owner, record }, () => resolve()))
   await storage.close()
   match(await done('inspect', path), /^archive 1 +committed up to \d+, log up to \d+$/m)
   match(await done('inspect', path), /^log +no entry after 0$/m)
   match(await done('log', path, '--archive', '1'), /note\('old1'\)/)
+
   await done('backup', folder.file('archive.backup'), '--storage', path, '--archive', '1')
   match(await done('log', folder.file('archive.backup')), /note\('old1'\)/)
   await fails(/has no archive 2\. The highest archive number is 1/, 'log', path, '--archive', '2')
@@ -219,8 +243,10 @@ test('archives can be read', async () => {
 
 test('a missing or an empty storage is refused', async () => {
   const path = folder.file('nowhere')
+
   await fails(/nowhere does not exist; give the directory/, 'inspect', path)
   ok(!readdirSync(folder.path).includes('nowhere'))
+
   await (await openStorage({ path })).close()
   await fails(/nowhere cannot be used: it is a directory, not a backup/, 'restore', path, folder.file('x'))
   await fails(/is a data directory to which no replica has written yet/, 'log', path)

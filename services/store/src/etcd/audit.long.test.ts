@@ -26,6 +26,7 @@ test.before(async (context) => {
   }
   await context.group.createToken('tenant', { role: 'operator', prefixes: { keys: ['a/'] }, token: 'tenant' })
 })
+
 test.before.each(() => void log.takeOutcomes())
 test.after(({ group }) => group.close())
 
@@ -50,10 +51,12 @@ async function post(
 test('no weak client can flood the log', async ({ group }) => {
   // These fields make `Compact` and `Alarm` changes. Other methods ignore them.
   const body = { revision: 1, action: 'ACTIVATE', alarm: 'NOSPACE' }
+
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (let round = 0; round < 5; round++) {
       using client = new GrpcClient(group.url(1), token === '' ? {} : { token })
       const end = new AbortController()
+
       for (const [name, method] of methods) {
         const posts = findPaths(name, method).map((path) =>
           post(group.url(1) + path, token, body, end.signal),
@@ -61,9 +64,11 @@ test('no weak client can flood the log', async ({ group }) => {
         // Some calls never respond, such as a watch without keys.
         await Promise.race([Promise.all([...posts, client.ask(`${name}/${method}`, body)]), sleep(100)])
       }
+
       end.abort()
     }
   }
+
   log.assertBounded([])
 })
 
@@ -85,7 +90,9 @@ test("the audit names the operator's socket as the origin", async ({ group }) =>
   await using _ = await openOperatorSocket(group.node(1).app, socketPath)
   const sent = request({ socketPath, agent: false, method: 'POST', path: '/v3/kv/compaction' })
   const [response] = await once(sent.end('{"revision":1}'), 'response')
+
   await once(response.resume(), 'end')
+
   equal(
     log.lines.flatMap(({ audit }) => audit?.from ?? []),
     ['socket', 'socket'],

@@ -23,6 +23,7 @@ test.before.each(async (context) => {
   Object.assign(context, await openNodes({ callMemoryBytesMax: 32 * 2 ** 20 }))
   context.client = new GrpcClient(context.group.url(1))
 })
+
 test.after.each(async ({ group, client }) => {
   client[Symbol.dispose]()
   await group.close()
@@ -34,15 +35,18 @@ test('a slow watcher is held back, and gets its progress only after all its even
 }) => {
   using slow = new GrpcClient(group.url(2))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
+
   await watch.next()
   for (let count = 0; count < 20; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await group.node(2).replica.barrier()
   const [, kept] = /call_memory_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
   ok(Number(kept) < 500_000, kept)
+
   watch.send({ progress_request: {} })
   for (let revision = 2; revision <= 21; revision++) {
     is((await watch.next()).events[0].kv.mod_revision, revision)
   }
+
   const { header, watch_id } = await watch.next()
   equal([header.revision, watch_id], [21, -1])
 })
@@ -53,11 +57,13 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
 }) => {
   using slow = new GrpcClient(group.url(1))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
+
   await watch.next()
   for (let count = 0; count < 10; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await client.ask('KV/Compact', { revision: 11 })
   await waitUntil(() => group.node(1).replica.state.intact === 11)
   let response = await watch.next()
+
   for (let revision = 2; !response.canceled; response = await watch.next()) {
     is(response.events[0].kv.mod_revision, revision++)
   }
@@ -79,6 +85,7 @@ async function startFragments({ group, client }: Context & { client: GrpcClient 
   for (const watch_id of [1, 2]) {
     await watch.send({ create_request: { ...all, watch_id, fragment: true, prev_kv: true } }).next()
   }
+
   await client.ask('KV/DeleteRange', all)
   await client.ask('KV/Put', { key })
   return { watch, keys }
@@ -87,6 +94,7 @@ async function startFragments({ group, client }: Context & { client: GrpcClient 
 test('the fragments of a revision follow each other, without a gap', async (context) => {
   using slow = new GrpcClient(context.group.url(1))
   const { watch, keys } = await startFragments(context, slow)
+
   watch.send({ progress_request: {} })
   const seen: Record<number, string[]> = { 1: [], 2: [] }
   let unfinished: number | null = null
@@ -97,6 +105,7 @@ test('the fragments of a revision follow each other, without a gap', async (cont
       seen[response.watch_id]?.push(`${kv.key} ${prev_kv?.value.length}`)
     }
   }
+
   const expected = [...keys.map((key) => `${key} 1000`), 'a undefined']
   equal([unfinished, seen], [null, { 1: expected, 2: expected }])
 })
@@ -105,10 +114,12 @@ test('a compaction between two fragments cancels the watch', async (context) => 
   const { group, client } = context
   using slow = new GrpcClient(group.url(1))
   const { watch } = await startFragments(context, slow)
+
   await client.ask('KV/Compact', { revision: 4 })
   await waitUntil(() => group.node(1).replica.state.intact === 4)
   let response = await watch.next()
   while (response.fragment) response = await watch.next()
+
   equal([response.canceled, response.compact_revision], [true, 4])
 })
 
@@ -116,7 +127,9 @@ test("a response is limited by the node's memory, and a page ends early", async 
   for (const name of 'abcdefghij') {
     await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
   }
+
   match((await client.ask('KV/Range', all)).error, 'more than 8388608 bytes')
+
   const { kvs, more } = await client.ask('KV/Range', { ...all, limit: 100 })
   equal([kvs.length, more], [8, true])
 })
@@ -127,6 +140,7 @@ test('a lock waits for the older contender, and a client that leaves gives up it
 }) => {
   const { replica } = group.node(1)
   const lock = (lease: number) => client.open('Lock/Lock').send({ name: key, lease })
+
   for (const ID of [1, 2, 3]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
   await lock(1).next()
   const leaving = lock(2)
@@ -137,6 +151,7 @@ test('a lock waits for the older contender, and a client that leaves gives up it
   await waitUntil(() => replica.state.keys.size === 2)
   const { header } = await client.ask('Lease/LeaseRevoke', { ID: 1 })
   const granted = await third
+
   equal([`${granted.key}`, granted.header.revision], ['a/3', header.revision])
 })
 
@@ -145,6 +160,7 @@ test('an import disturbs neither a waiter of a lock, nor an observer, nor a put'
   client,
 }) => {
   const { replica } = group.node(1)
+
   for (const ID of [1, 2]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
   await client.ask('Lock/Lock', { name: key, lease: 1 })
   const observer = client.open('Election/Observe').send({ name: key })
@@ -152,24 +168,30 @@ test('an import disturbs neither a waiter of a lock, nor an observer, nor a put'
   const waiting = client.ask('Lock/Lock', { name: key, lease: 2 })
   await waitUntil(() => replica.state.keys.size === 2)
   const part = { revision: 1, leaseOwner: 'a', leases: [], keys: [], caller: { name: 'a', hasShare: false } }
+
   for (let count = 0; count < 10; count++) {
     const puts = Array.from({ length: 5 }, () => client.ask('KV/Put', { key }))
     await Promise.all([replica.submit.import(part), replica.submit.import(part)])
     for (const { error } of await Promise.all(puts)) is(error, undefined)
   }
+
   await client.ask('Lease/LeaseRevoke', { ID: 1 })
+
   equal([`${(await waiting).key}`, `${(await observer.next()).kv?.key}`], ['a/2', 'a/2'])
 })
 
 test('an observer sees each leader, and each value that it proclaims', async ({ client }) => {
   const observer = client.open('Election/Observe').send({ name: key })
   const seen = async (): Promise<string> => `${(await observer.next()).kv.value}`
+
   const { leader } = await client.ask('Election/Campaign', { name: key, value: bytes('first') })
   is(await seen(), 'first')
+
   const second = client.ask('Election/Campaign', { name: key, value: bytes('second') })
   const own = { ...leader, lease: `${BigInt(`0x${`${leader.key}`.slice(2)}`)}` }
   await client.ask('Election/Proclaim', { leader: own, value: bytes('again') })
   is(await seen(), 'again')
+
   await client.ask('Election/Resign', { leader: own })
   is(await seen(), 'second')
   ok((await second).leader)
@@ -179,6 +201,7 @@ test('a large page ends early, and a large range without a limit is refused', as
   await group.node(1).replica.submit.$settings({ responseBytesMax: 25_000 })
   for (const name of 'abc') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(10_000) })
   const { kvs, more, count } = await client.ask('KV/Range', { ...all, limit: 100 })
+
   equal([kvs.length, more, count], [2, true, 3])
   match((await client.ask('KV/Range', all)).error, /more than 25000 bytes/)
   is((await client.ask('KV/Range', { ...all, keys_only: true })).kvs.length, 3)
@@ -188,8 +211,10 @@ test('requests that are too large or malformed are refused, and the connection c
   client,
 }) => {
   const put = (size: number) => client.ask('KV/Put', { key, value: Buffer.alloc(size) })
+
   is((await put(1_600_000)).error, 'etcdserver: request is too large')
   match((await put(3_000_000)).error, /larger than max/)
+
   for (const [sent, expected] of [
     [[0, 0, 0, 0, 2, 10, 200], /cannot be decoded/],
     [[1, 0, 0, 0, 0], /no compressed requests/],
@@ -199,6 +224,7 @@ test('requests that are too large or malformed are refused, and the connection c
     call.stream.end(Buffer.from(sent))
     match((await call.next()).error, expected)
   }
+
   is((await put(1_500_000)).header.revision, 2)
 })
 
@@ -210,7 +236,9 @@ test('a transaction may have thousands of nested puts, unless each must be check
       request_txn: { success: Array.from({ length: 60 }, (_, inner) => make(bytes(`${outer}/${inner}`))) },
     }))
   const puts = nest((key) => ({ request_put: { key, value: key } }))
+
   const deletes = nest((name) => ({ request_delete_range: { key: Buffer.concat([key, name]) } }))
+
   match((await client.ask('KV/Txn', { success: [...deletes, ...puts] })).error, /too many operations/)
   match((await client.ask('KV/Txn', { success: Array(500_000).fill({}) })).error, /too many operations/)
   is((await client.ask('KV/Txn', { success: puts })).header.revision, 2)
@@ -219,6 +247,7 @@ test('a transaction may have thousands of nested puts, unless each must be check
 test('the gateway keeps all digits of a lease, and refuses a misspelt target', async ({ group }) => {
   const post = async (path: string, body: string) =>
     (await fetch(`${group.url(1)}/v3/${path}`, { method: 'POST', body })).text()
+
   match(
     await post('lease/grant', '{"ID": 9007199254740993, "TTL": 60, "retry": null}'),
     '"ID":"9007199254740993"',
@@ -239,6 +268,7 @@ test('unread answers cost a client its connection, and not the node its memory',
   using greedy = new GrpcClient(group.url(1))
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
   await once(greedy.session, 'close').catch(() => 'an error closes it, too')
+
   is((await client.ask('KV/Range', { key })).kvs[0].value.length, 1_000_000)
 })
 
@@ -251,11 +281,13 @@ test('open calls keep their metadata in the heap, whose freed memory serves all 
     const { external, arrayBuffers } = process.memoryUsage()
     return external - arrayBuffers
   }
+
   using padded = new GrpcClient(group.url(1), { padding: 'x'.repeat(15_000) })
   await padded.ask('KV/Range', { key })
   const before = measureNativeStrings()
   for (let count = 0; count < 90; count++) padded.open('KV/Put')
   await padded.ask('KV/Range', { key })
+
   const growth = measureNativeStrings() - before
   ok(growth < 10 * 15_000, `${growth} bytes`)
 })
@@ -266,6 +298,7 @@ test('a client that reads gets all its long responses, and keeps its watch', asy
   await watch.next()
   const reads = Array.from({ length: 20 }, () => client.ask('KV/Range', all))
   for (const { kvs, error } of await Promise.all(reads)) is(kvs?.length, 4, error)
+
   await client.ask('KV/Put', { key: bytes('e') })
   is((await watch.next()).events.length, 1)
 })
@@ -283,6 +316,7 @@ for (const [path, request] of [
       const response = await fetch(group.url(1) + path, { ...options, body: JSON.stringify(request) })
       return (await response.text()).length
     }
+
     for (const length of await Promise.all(Array.from({ length: 20 }, read))) ok(length > 6_000_000)
   })
 }
@@ -292,10 +326,12 @@ test('the limit for watches rejects only the new watch', async () => {
   await using _ = group
   using client = new GrpcClient(group.url(1))
   const watch = client.open('Watch/Watch').send({ create_request: { key } })
+
   await watch.next()
   const { created, canceled, cancel_reason } = await watch.send({ create_request: { key } }).next()
   equal([created, canceled], [true, true])
   match(cancel_reason, 'too many requests')
+
   await client.ask('KV/Put', { key })
   is((await watch.next()).events.length, 1)
 })
@@ -331,7 +367,9 @@ test('all nodes name one leader. Without a majority, a node names none, and does
 
 test('a client can send more large requests at once than the memory for calls holds', async ({ client }) => {
   const request = { key, value: Buffer.alloc(1_000_000), ignore_value: true }
+
   const responses = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
+
   equal([...new Set(responses.map(({ error }) => error))], ['etcdserver: value is provided'])
 })
 
@@ -343,17 +381,20 @@ test('a connection without an identity is closed, even if its client does not cl
   const { group } = await openNodes({ unreadMs: 200 })
   await using _ = group
   const socket = connect({ port: Number(new URL(group.url(1)).port), host: '127.0.0.1', allowHalfOpen: true })
+
   // Empty settings, and then GOAWAY.
   const frames = Buffer.from(`000000040000000000000008070000000000${'00'.repeat(8)}`, 'hex')
   socket
     .on('error', () => {})
     .resume()
     .write(Buffer.concat([bytes('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frames]))
+
   // Only a write shows that the node has closed its socket. This one is an unknown kind of frame.
   await waitUntil(() => {
     socket.write(Buffer.from('000000ff0000000000', 'hex'))
     return socket.destroyed
   })
+
   ok(socket.destroyed)
 })
 
@@ -369,8 +410,10 @@ test('a large command waits for the one before it, but not beyond its deadline',
       .transact({ identity, submit }, { comparisons: [], success, failure: [] })
       .catch(({ code }) => code)
   }
+
   const many = Array.from({ length: 1_000 }, (_, place) => oneKey(`${place}`))
   const codes = await Promise.all([[withPrefix('a')], [withPrefix('b')], many, [oneKey('a')]].map(run))
+
   equal(codes.slice(1), ['Overloaded', 'Overloaded', 'submitted'])
 })
 
@@ -382,12 +425,15 @@ test('streams end when their node loses its majority, or shuts down', async () =
     new GrpcClient(group.url(1)),
     new GrpcClient(group.url(2)),
   ]
+
   const watches = clients.map((client) => client.open('Watch/Watch').send({ create_request: { key } }))
   for (const watch of watches) is((await watch.next()).created, true)
+
   group.network.partition([[1], [2, 3]])
   const closed = group.node(2).app.close()
   const errors = await Promise.all(watches.map(async (watch) => (await watch.next()).error))
   equal(errors, ['etcdserver: no leader', 'etcdserver: request timed out', 'etcdserver: server stopped'])
+
   for (const client of clients) client[Symbol.dispose]()
   await closed
 })

@@ -24,12 +24,14 @@ export class Call {
     const definition = readEtcdProtocol().lookupService(service)
     this.#method = definition.methods[method] as Method
     const path = `/${definition.fullName.slice(1)}/${method}`
+
     this.stream = session.request({
       ':method': 'POST',
       ':path': path,
       'content-type': 'application/grpc',
       ...metadata,
     })
+
     const noteStatus = (headers: OutgoingHttpHeaders): void => {
       if ('grpc-status' in headers) this.#error = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
     }
@@ -53,7 +55,9 @@ export class Call {
     if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1)))) {
       return { error: this.#error }
     }
-    const [type, end] = [this.#method.resolvedResponseType as Type, 5 + this.#bytes.readUInt32BE(1)]
+
+    const type = this.#method.resolvedResponseType as Type
+    const end = 5 + this.#bytes.readUInt32BE(1)
     const message = type.decode(this.#bytes.subarray(5, end))
     this.#bytes = this.#bytes.subarray(end)
     return type.toObject(message, { longs: Number })
@@ -62,12 +66,14 @@ export class Call {
   /** Reads until it has this many bytes. Returns false if the call ends first. */
   async #fill(wanted: number): Promise<boolean> {
     const chunks = [this.#bytes]
+
     for (let length = this.#bytes.length; length < wanted; ) {
       const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }) as const)
       if (done) return false
       chunks.push(value)
       length += value.length
     }
+
     this.#bytes = Buffer.concat(chunks)
     return true
   }

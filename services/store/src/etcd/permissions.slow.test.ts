@@ -12,7 +12,8 @@ import { readEtcdProtocol } from './protocol.ts'
 const test = suite<Context>("permissions in etcd's interfaces")
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
-const [key, own] = [base64('secret/7'), base64('ann/a')]
+const key = base64('secret/7')
+const own = base64('ann/a')
 const leader = { name: base64('secret'), key, rev: 2, lease: 7 }
 const beyond = { key: base64('ann/'), range_end: base64('z') }
 
@@ -69,6 +70,7 @@ test.before(async (context) => {
   await client.ask('Lease/LeaseGrant', { ID: 7, TTL: 600 })
   await client.ask('KV/Put', { key, value: base64('hidden'), lease: 7 })
 })
+
 test.after(({ group }) => group.close())
 
 /** Returns the first answer of each interface, as text. */
@@ -93,9 +95,11 @@ test('each method has a case', () => {
   const services = packages
     .flatMap(({ nestedArray }) => nestedArray)
     .filter((each) => each instanceof protobuf.Service)
+
   const methods = services.flatMap(({ name, methods }) =>
     Object.keys(methods).map((method) => `${name}/${method}`),
   )
+
   equal(methods.sort(), Object.keys(cases).sort())
 })
 
@@ -103,12 +107,14 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
   group,
 }) => {
   const before = await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]])
+
   for (const [method, [requests, expected]] of Object.entries(cases)) {
     for (const request of requests) {
       for (const response of await askBoth(group.url(1), 'ann', method, request)) {
         match(response, expected, `${method}: ${response}`)
         not.match(response, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
       }
+
       if (/Authenticate|MemberList/.test(method) || request !== requests[0]) continue
       for (const [token, rejection] of [
         [null, 'user name is empty'],
@@ -121,6 +127,7 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
       }
     }
   }
+
   equal(await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]]), before)
 })
 
@@ -138,8 +145,10 @@ test('a reader changes nothing', async ({ group }) => {
 
 test('a revocation ends a watch', async ({ group }) => {
   using client = new GrpcClient(group.url(2), { token: 'ann' })
+
   const watch = client.open('Watch/Watch').send({ create_request: { key: own } })
   is((await watch.next()).created, true)
+
   await group.node(1).service.identities.revoke('ann')
   equal(await watch.next(), { error: 'etcdserver: invalid auth token' })
 })

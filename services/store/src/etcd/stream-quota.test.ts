@@ -11,6 +11,7 @@ test('the streams of all protocols count in one quota', async () => {
   const url = group.url(1)
   using socket = await RawSocket.open(url)
   using grpc = new GrpcClient(url)
+
   /** The garbage collector would close the stream of a response that nobody keeps. */
   const readers: ReadableStreamDefaultReader<Uint8Array>[] = []
   const post = async (path: string, body: string): Promise<boolean> => {
@@ -18,9 +19,11 @@ test('the streams of all protocols count in one quota', async () => {
     const response = await fetch(url + path, { method: 'POST', headers, body })
     const reader = (response.body as ReadableStream<Uint8Array>).getReader()
     readers.push(reader)
+
     // The gateway reports the error of a stream in its body, and not in its status.
     return !new TextDecoder().decode((await reader.read()).value).startsWith('{"error"')
   }
+
   const watch = { create_request: { key: Buffer.from('a') } }
   const openEach = async () => ({
     http: await post('/watches/store/changes', '{}'),
@@ -28,8 +31,10 @@ test('the streams of all protocols count in one quota', async () => {
     grpc: (await grpc.open('Watch/Watch').send(watch).next()).created === true,
     gateway: await post('/v3/watch', '{"create_request":{"key":"YQ=="}}'),
   })
+
   equal(await openEach(), { http: true, webSocket: true, grpc: true, gateway: true })
   equal(await openEach(), { http: false, webSocket: false, grpc: false, gateway: false })
+
   for (const reader of readers) await reader.cancel()
 })
 

@@ -76,7 +76,9 @@ function codeOf(act: () => unknown): string {
 test('a revision is never used twice, not even after a delete', () => {
   const stage = new Stage()
   const { revision } = stage.put('a')
+
   stage.submit.delete({ key: 'a', condition: revision, caller: ann })
+
   equal(stage.put('a'), { revision: revision + 2, created: true })
   is(
     codeOf(() => stage.put('a', { condition: revision })),
@@ -86,11 +88,13 @@ test('a revision is never used twice, not even after a delete', () => {
 
 test('the error for an existing key says how long the key will exist, but not how to replace it', () => {
   const stage = new Stage()
+
   // The clocks are an hour ahead of cluster time. Leases use cluster time, but the message contains the time
   // of day.
   stage.setClocks(3_600_000)
   stage.put('leased', { ttlMs: 600_000 })
   stage.put('kept')
+
   for (const [key, until] of [
     ['leased', '2026-01-01T01:10:00.000Z unless it is renewed'],
     ['kept', 'it is deleted'],
@@ -104,10 +108,12 @@ test('the error for an existing key says how long the key will exist, but not ho
 
 test('a missing key has the numbers 0, but no comparison of its value holds', () => {
   const { submit } = new Stage()
+
   const holds = (comparison: Omit<Comparison, 'range'>): boolean => {
     const comparisons = [{ range: oneKey('a'), ...comparison } as Comparison]
     return submit.transact({ comparisons, success: [], failure: [], caller: ann }).succeeded
   }
+
   ok(holds({ field: 'modRevision', is: '=', than: 0 }) && holds({ field: 'lease', is: '=', than: 0n }))
   for (const operator of ['=', '!=', '<', '>'] as const) {
     is(holds({ field: 'value', is: operator, than: Buffer.from('x') }), false)
@@ -116,6 +122,7 @@ test('a missing key has the numbers 0, but no comparison of its value holds', ()
 
 test('a lease deletes its keys in one revision, exactly when it expires', () => {
   const stage = new Stage()
+
   stage.lease('a', 1n, 90_000)
   stage.run({ type: 'put', key: 'b', value: Buffer.from('x'), lease: 1n })
   stage.advance(50_000)
@@ -123,6 +130,7 @@ test('a lease deletes its keys in one revision, exactly when it expires', () => 
   const { revision } = stage.state
   stage.advance(89_999)
   equal(stage.keys, ['a', 'b'])
+
   stage.advance(1)
   equal([stage.keys, stage.state.revision, stage.state.leases.size], [[], revision + 1, 0])
   is([...readHistory(stage.state, 'a')][0]?.by, null)
@@ -130,91 +138,112 @@ test('a lease deletes its keys in one revision, exactly when it expires', () => 
 
 test('the lifetime of a key ends with the put or deletion that replaces it', () => {
   const stage = new Stage()
+
   for (const key of ['put', 'deleted', 'renewed']) stage.put(key, { ttlMs: 1_000 })
   stage.put('put')
   stage.submit.delete({ key: 'deleted', condition: 'any', caller: ann })
   stage.submit.renew({ key: 'renewed', condition: 'any', ttlMs: 3_000, caller: ann })
   is(stage.state.leases.size, 1)
+
   stage.advance(2_999)
   equal(stage.keys, ['put', 'renewed'])
+
   stage.advance(1)
   equal(stage.keys, ['put'])
 })
 
 test('a renewal of a key can shorten its TTL', () => {
   const stage = new Stage()
+
   stage.put('a', { ttlMs: 60_000 })
   stage.submit.renew({ key: 'a', condition: 'any', ttlMs: 1_000, caller: ann })
   stage.advance(1_000)
+
   equal(stage.keys, [])
 })
 
 test('a lease survives 8 s without a majority, but gets no whole new TTL', () => {
   const stage = new Stage()
+
   stage.lease('a', 1n, 5_000)
   stage.advance(3_500)
   stage.loseQuorum(8_000)
   stage.setMembers([1, 2])
   stage.advance(1_499)
   equal(stage.keys, ['a'])
+
   stage.advance(1)
   equal(stage.keys, [])
 })
 
 test('with a stall of 2.5 s every 10 s, a key of 15 s expires after about 20 s', () => {
   const stage = new Stage()
+
   stage.put('a', { ttlMs: 15_000 })
+
   for (const healthyMs of [7_000, 7_500]) {
     stage.advance(healthyMs)
     stage.loseQuorum(2_500)
     stage.setMembers([1, 2])
   }
+
   equal(stage.keys, ['a'])
+
   stage.advance(1_500)
   equal(stage.keys, [])
 })
 
 test('a node that keeps restarting keeps no lease alive', () => {
   const stage = new Stage()
+
   stage.lease('a', 1n, 5_000)
   for (let count = 0; count < 10; count++) {
     stage.setMembers(count % 2 === 0 ? [1, 2] : [1], 'left')
     stage.advance(500)
   }
+
   equal(stage.keys, [])
 })
 
 test('if very many leases expire at the same moment, several log entries remove them', () => {
   const stage = new Stage()
+
   for (let key = 0; key < 600; key++) stage.put(`${key}`, { ttlMs: 1_000 })
   stage.tick()
   is(stage.keys.length, 100)
+
   stage.tick()
   is(stage.keys.length, 0)
 })
 
 test('expired leases with many keys are spread over several log entries', () => {
   const stage = new Stage()
+
   for (const lease of [1n, 2n, 3n]) {
     stage.submit.grant({ id: lease, ttlMs: 1_000, caller: ann })
     for (let key = 0; key < 600; key++) {
       stage.run({ type: 'put', key: `${lease} ${key}`, value: Buffer.from('x'), lease })
     }
   }
+
   stage.tick()
   is(stage.keys.length, 600)
+
   stage.tick()
   equal([stage.keys.length, stage.state.leases.size], [0, 0])
 })
 
 test('only its owner and an operator without restrictions can use a lease', () => {
   const stage = new Stage()
+
   stage.lease('a', 1n, 5_000)
+
   const uses = [
     (caller: Caller) => stage.run({ type: 'put', key: 'b', value: Buffer.from('x'), lease: 1n }, caller),
     (caller: Caller) => stage.submit.keepAlive({ id: 1n, caller }),
     (caller: Caller) => stage.submit.revoke({ id: 1n, caller }),
   ]
+
   for (const use of uses) {
     equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
   }
@@ -222,6 +251,7 @@ test('only its owner and an operator without restrictions can use a lease', () =
 
 test('a full store refuses puts and leases, but deletes. A compaction then makes room', () => {
   const stage = new Stage({ bytesMax: 10_000 })
+
   stage.put('large', { value: new Uint8Array(10_000) })
   is(
     codeOf(() => stage.put('a')),
@@ -231,11 +261,13 @@ test('a full store refuses puts and leases, but deletes. A compaction then makes
     codeOf(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })),
     'full',
   )
+
   stage.run({ type: 'delete', range: withPrefix('') })
   is(
     codeOf(() => stage.put('a')),
     'full',
   )
+
   stage.submit.compact({ revision: stage.state.revision })
   stage.advance(1_000)
   is(
@@ -246,7 +278,9 @@ test('a full store refuses puts and leases, but deletes. A compaction then makes
 
 test('a client can use only its share, to which its old values count', () => {
   const stage = new Stage({ bytesPerClientMax: 10_000 })
+
   for (const caller of [ann, ann, root, root]) stage.put('a', { value: new Uint8Array(5_000), caller })
+
   equal(
     [ann, bob, root].map((caller) => codeOf(() => stage.put('b', { caller }))),
     ['full', 'done', 'done'],
@@ -255,15 +289,18 @@ test('a client can use only its share, to which its old values count', () => {
 
 test('a request or a lease with too many keys is refused, and changes nothing', () => {
   const stage = new Stage({ keysPerRequestMax: 2 })
+
   stage.lease('a', 1n, 5_000)
   const attach = (key: string) =>
     codeOf(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
   equal([attach('b'), attach('c'), attach('a')], ['done', 'too-large', 'done'])
+
   stage.put('c')
   is(
     codeOf(() => stage.run({ type: 'delete', range: withPrefix('') })),
     'too-large',
   )
+
   const comparisons = [{ range: withPrefix(''), field: 'version', is: '>', than: 0 }] as const
   is(
     codeOf(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })),
@@ -275,23 +312,29 @@ test('a request or a lease with too many keys is refused, and changes nothing', 
 test('old revisions are compacted by their age, but a key keeps the value that it had at that time', () => {
   const stage = new Stage({ keepHistoryMs: 100_000 })
   const versions = (): number[] => [...readHistory(stage.state, 'a')].map(({ version }) => version)
+
   for (let count = 0; count < 4; count++) {
     stage.put('a')
     stage.advance(30_000)
   }
+
   equal(versions(), [4, 3, 2, 1])
+
   stage.advance(20_000)
   equal(versions(), [4, 3, 2])
+
   stage.advance(100_000)
   equal([versions(), stage.state.changes.size, stage.state.isAging], [[4], 1, false])
 })
 
 test('a compaction keeps the deletions of its own revision, at which a watch may begin', () => {
   const stage = new Stage()
+
   stage.put('a')
   stage.submit.delete({ key: 'a', condition: 'any', caller: ann })
   stage.submit.compact({ revision: 3 })
   stage.advance(5_000)
+
   equal(
     [...stage.state.changes].map(([, { value }]) => value),
     [null],
@@ -304,16 +347,19 @@ test('a compaction of many changes is spread over several log entries', () => {
     { length: 1_500 },
     () => ({ type: 'put', key: 'a', value: Buffer.from('x'), lease: null }) as const,
   )
+
   stage.submit.transact({ comparisons: [], success: puts, failure: [], caller: ann })
   stage.submit.compact({ revision: 2 })
   stage.tick()
   is(stage.state.changes.size, 501)
+
   stage.tick()
   is(stage.state.changes.size, 1)
 })
 
 test('only bytes are stored, even if a command bypasses the interfaces', () => {
   const stage = new Stage()
+
   is(
     codeOf(() => stage.put('a', { value: 'text' as never })),
     'bad-request',
@@ -333,26 +379,32 @@ test('only bytes are stored, even if a command bypasses the interfaces', () => {
 
 test('an import keeps revisions, versions and leases, and compacts all before it', () => {
   const stage = new Stage()
+
   stage.put('own')
   const revision = stage.import(['a', 'b'], 300, -7n)
   ok(revision > 310)
   equal([stage.state.compacted, stage.state.intact], [revision, revision])
+
   const [{ createRevision, modRevision, version, lease } = {}, ...older] = readHistory(stage.state, 'b')
   equal([createRevision, modRevision, version, lease, older], [2, 300, 4, -7n, []])
   is(stage.import(['c'], 300), revision + 2)
   is(stage.submit.keepAlive({ id: -7n, caller: ann }).ttlMs, 10_000)
+
   stage.submit.revoke({ id: -7n, caller: ann })
   equal(stage.keys, ['c', 'own'])
 })
 
 test('an import takes over no key and no lease, and no key may be newer than its source', () => {
   const stage = new Stage()
+
   stage.lease('own', 7n, 60_000)
+
   const attempts = [
     () => stage.import(['a', 'own'], 300),
     () => stage.import(['a'], 300, 7n, 'bob'),
     () => stage.import(['a'], 310),
   ]
+
   equal(attempts.map(codeOf), ['revision-mismatch', 'lease-exists', 'bad-request'])
   equal([stage.keys, stage.state.revision], [['own'], 2])
 })
@@ -362,11 +414,13 @@ test('a sweep drops no imported key that has the revision of a dropped change', 
   const sweep = (): void => {
     for (let count = 0; count < 5; count++) stage.tick()
   }
+
   stage.put('own')
   stage.put('own')
   stage.submit.compact({ revision: 3 })
   sweep()
   is(stage.state.changes.size, 1)
+
   stage.import(['a'], 2)
   sweep()
   is([...readHistory(stage.state, 'a')].length, 1)
@@ -380,6 +434,7 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
     revision,
     groupRevision: 1_000 * Date.UTC(2026, 0),
   }
+
   for (const timeMs of timesMs) {
     jumpIfRecovered(state, {
       revision: 1_000 * timeMs,
@@ -387,12 +442,15 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
       schedule() {},
     } as never)
   }
+
   is(state.compacted, state.revision)
+
   return state.revision
 }
 
 test('after a restore, the revision is above all that earlier restores and forces can have used, and has at most 14 digits', () => {
   const timeMs = Date.UTC(2026, 0) + 1_000
+
   for (const revision of [1, 9e13]) {
     ok(
       revisionAfter([timeMs + 2_000], revision) - revisionAfter([timeMs, timeMs + 1_000], revision) >= 25_000,

@@ -37,13 +37,16 @@ test('while the memory is full, a compaction also frees the tombstones of the la
   const stage = new MachineStage(store)
   const caller = { name: 'ann', hasShare: true }
   const value = new Uint8Array(0)
+
   for (const key of 'abc') {
     stage.submit.transact({ ...singleStep({ type: 'put', key, value, lease: null }), caller })
   }
+
   stage.setMemoryFull(true)
   stage.submit.deleteFirst({ range: { from: '' }, caller })
   const revision = stage.submit.compact({ revision: stage.state.revision })
   stage.advance(60_000)
+
   is(stage.state.changes.size + stage.state.deleted.size, 0)
   is(stage.state.compacted, revision + 1, 'no watch can start at the dropped deletions')
 })

@@ -29,7 +29,11 @@ function finish<Result>(work: Pausable<Result>): Result {
 }
 
 const show = ({ key, value, createRevision, modRevision, version, lease }: KeyValue): Entry => ({
-  ...{ key, createRevision, modRevision, version, lease },
+  key,
+  createRevision,
+  modRevision,
+  version,
+  lease,
   value: value[0] as number,
 })
 
@@ -74,6 +78,7 @@ class Model {
           ...naiveRange(each.revision === undefined ? keys : (this.past[each.revision] as Keys), each),
         ]
       }
+
       if (each.type === 'transaction') {
         const holds = each.comparisons.every(({ range, than }) => {
           const versions = within(before, range).map(({ version }) => version)
@@ -81,24 +86,30 @@ class Model {
         })
         return [holds, (holds ? each.success : each.failure).map(perform)]
       }
+
       if (each.type === 'delete') {
         const deleted = within(keys, each.range)
         for (const { key } of deleted) keys.delete(key)
         if (deleted.length > 0) revision = this.revision + 1
         return [revision, deleted]
       }
+
       const old = keys.get(each.key)
       revision = this.revision + 1
+
       keys.set(each.key, {
-        ...{ key: each.key, createRevision: old?.createRevision ?? revision, modRevision: revision },
-        ...{
-          version: (old?.version ?? 0) + 1,
-          lease: each.lease as bigint | null,
-          value: each.value[0] as number,
-        },
+        key: each.key,
+        createRevision: old?.createRevision ?? revision,
+        modRevision: revision,
+
+        version: (old?.version ?? 0) + 1,
+        lease: each.lease as bigint | null,
+        value: each.value[0] as number,
       })
+
       return [revision, old]
     }
+
     const result = perform({ type: 'transaction', ...transaction })
     if (revision > this.revision) this.past.push(keys)
     return result
@@ -145,6 +156,7 @@ class Dice {
   query({ compacted, revision }: StoreState): RangeQuery {
     const oldest = Math.max(1, compacted)
     const all = [0, Number.POSITIVE_INFINITY] as const
+
     return {
       range: this.range(),
       revision: this.pick(undefined, oldest, revision, oldest + this.below(revision - oldest + 1)),
@@ -161,6 +173,7 @@ class Dice {
       if (kind === 7) return { type: 'transaction', ...this.transaction(state, depth + 1) }
       if (kind === 6) return { type: 'delete', range: this.range(), withPrevious: true }
       if (kind >= 4) return { type: 'range', ...this.query(state) }
+
       return {
         type: 'put',
         key: this.key(),
@@ -169,6 +182,7 @@ class Dice {
         lease: this.pick(null, 1n, -2n),
       }
     }
+
     const some = <T>(make: () => T, most: number): T[] => Array.from({ length: this.below(most + 1) }, make)
     const comparisons = some(
       () => ({ range: this.range(), field: 'version', is: '<', than: this.below(4) }) as const,
@@ -189,26 +203,35 @@ function checkAccounts({ changes, keys, deleted, attached, leases, bytes, accoun
 
 for (const seed of [1, 2, 3]) {
   test(`transactions, past reads and compactions agree with the model (seed ${seed})`, () => {
-    const [stage, model, dice] = [new MachineStage(store), new Model(), new Dice(seed)]
+    const stage = new MachineStage(store)
+    const model = new Model()
+    const dice = new Dice(seed)
     const grant = (id: bigint) => stage.submit.grant({ id, ttlMs: 1e9, caller })
+
     for (const id of [1n, -2n]) grant(id)
+
     for (let step = 0; step < 400; step++) {
       const transaction = dice.transaction(stage.state)
       const outcome = stage.submit.transact({ ...transaction, caller })
+
       const result = finish(readResult(stage.state, transaction, outcome))
       ok(result)
       equal(showResult({ type: 'transaction', ...result }), model.transact(transaction), `step ${step}`)
+
       if (dice.below(15) === 0) {
         const id = dice.pick(1n, -2n)
         stage.submit.revoke({ id, caller })
         model.revoke(id)
         grant(id)
       }
+
       const { compacted, revision } = stage.state
       is(revision, model.revision)
+
       if (dice.below(20) === 0 && compacted < revision) {
         stage.submit.compact({ revision: revision - dice.below(revision - compacted) })
       }
+
       if (dice.below(5) === 0) stage.advance(600)
       const query = dice.query(stage.state)
       const { keys, hasMore, count } = finish(
@@ -219,17 +242,22 @@ for (const seed of [1, 2, 3]) {
           new ReadBudget(stage.state),
         ),
       )
+
       equal(
         [keys.map(show), hasMore, count],
         naiveRange(model.past[query.revision ?? revision] as Keys, query),
       )
     }
+
     checkAccounts(stage.state)
+
     // A compaction up to the present leaves one change for each key.
     stage.submit.put({ key: 'last', value: new Uint8Array(), condition: 'any', ttlMs: null, caller })
     stage.submit.compact({ revision: stage.state.revision })
     for (let count = 0; count < 3; count++) stage.advance(1_000)
+
     equal([stage.state.changes.size, stage.state.deleted.size], [stage.state.keys.size, 0])
+
     checkAccounts(stage.state)
   })
 }

@@ -29,6 +29,7 @@ test.before(() => {
     return yielding.call(this, endless())
   })
 })
+
 test.after(() => mock.restoreAll())
 test.after(() => group.close())
 
@@ -40,6 +41,7 @@ const post =
   (token) => {
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
     const sent = request(group.url(1) + path, { method: 'POST', headers, agent: false })
+
     // Each request of these tests is cut off.
     sent.on('error', () => {}).end(JSON.stringify(body))
     return () => sent.destroy()

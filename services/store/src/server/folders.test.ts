@@ -18,6 +18,7 @@ test('a folder lists its keys and counts its subfolders, page by page and within
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
       payload: { ...input, limit: 2, cursor },
     })
+
     const page = response.json().result
     return page.cursor === null ? page.items : [...page.items, ...(await list(input, token, page.cursor))]
   }

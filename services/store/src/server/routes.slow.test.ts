@@ -21,6 +21,7 @@ const test = suite<Context>('HTTP')
 test.before.each(async (context) => {
   Object.assign(context, await openNodes())
 })
+
 test.after.each(({ group }) => group.close())
 
 test('a value written on one replica is read on another, with its revision as entity tag', async ({
@@ -28,7 +29,9 @@ test('a value written on one replica is read on another, with its revision as en
   visitor,
 }) => {
   const put = await visitor.ask(1, 'PUT /keys/a/b', { value: 'x' })
+
   is(put.status, 201)
+
   const response = await fetch(`${group.url(2)}/keys/a/b`)
   is(response.headers.get('etag'), `"${put.body.revision}"`)
   equal(await response.json(), { key: 'a/b', value: 'x', revision: put.body.revision, expiresAtMs: null })
@@ -40,7 +43,9 @@ test('keys and values are stored unchanged', async ({ group }) => {
     const [response] = await once(request({ port, method, path }).end(body), 'response')
     return text(response)
   }
+
   await raw('PUT', '/keys/a/../b', '\ufeffx')
+
   match(await raw('GET', '/keys/a/../b'), /"key":"a\/..\/b","value":"\ufeffx"/)
   match(await raw('GET', '/keys/b'), /not-found/)
   match(await raw('GET', '//'), /There is no GET \/\/ here/)
@@ -50,7 +55,9 @@ test('a second put returns 200 with a higher revision, and a deleted key returns
   visitor,
 }) => {
   const first = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+
   const second = await visitor.ask(2, 'PUT /keys/a', { value: 'y' })
+
   is(second.status, 200)
   ok((second.body.revision ?? 0) > (first.body.revision ?? 0))
   is((await visitor.ask(3, 'DELETE /keys/a')).status, 200)
@@ -61,6 +68,7 @@ test('a second put returns 200 with a higher revision, and a deleted key returns
 test('the keys with a prefix are listed in order', async ({ visitor }) => {
   for (const key of ['b/2', 'a/1', 'b/1']) await visitor.ask(1, `PUT /keys/${key}`, { value: key })
   const { body } = await visitor.ask(2, 'POST /queries/store/list', asJson({ prefix: 'b/' }))
+
   equal(
     body.result?.items.map(({ key }) => key),
     ['b/1', 'b/2'],
@@ -74,6 +82,7 @@ test('a page ends at its limit, or when it is large', async ({ visitor }) => {
     const { result } = (await visitor.ask(1, 'POST /queries/store/list', asJson(input))).body
     sizes.push([result?.items.length, result?.cursor !== null])
   }
+
   equal(sizes, [
     [3, true],
     [8, true],
@@ -84,6 +93,7 @@ test('a page ends at its limit, or when it is large', async ({ visitor }) => {
 test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/small', { value: '.' })
   await visitor.ask(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
+
   for (const path of ['/keys/small', '/keys/large', '/watches/admin/status']) {
     const [head, get] = await Promise.all(
       ['HEAD', 'GET'].map(async (method) => {
@@ -98,8 +108,10 @@ test('HEAD and GET send the same Content-Length, or both send none', async ({ gr
 
 test('a put or delete with an old revision is refused with 412 and changes nothing', async ({ visitor }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+
   await visitor.ask(2, 'PUT /keys/a', { value: 'y', headers: ifRevision(body.revision) })
   const late = await visitor.ask(3, 'PUT /keys/a', { value: 'z', headers: ifRevision(body.revision) })
+
   is(late.status, 412)
   match(late.body.error?.message ?? '', /has revision 3, not 2/)
   is((await visitor.ask(3, 'DELETE /keys/a', { headers: ifRevision(body.revision) })).status, 412)
@@ -110,13 +122,16 @@ test('If-Match accepts a weak entity tag, because proxies that compress answers 
   visitor,
 }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+
   const headers = { 'if-match': `W/"${body.revision}"` }
+
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
 })
 
 test('HEAD is answered like GET, without the body', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+
   for (const [path, status] of [
     ['/healthz', 200],
     ['/queries/admin/status', 200],
@@ -127,7 +142,9 @@ test('HEAD is answered like GET, without the body', async ({ group, visitor }) =
     const response = await fetch(`${group.url(1)}${path}`, { method: 'HEAD' })
     equal([response.status, await response.text()], [status, ''], path)
   }
+
   const refused = await fetch(`${group.url(1)}/watches/admin/status`, { method: 'PUT' })
+
   equal([refused.status, refused.headers.get('allow')], [405, 'POST, GET, HEAD'])
 })
 
@@ -136,12 +153,14 @@ test('requests from foreign web pages are refused, but /healthz accepts any host
   visitor,
 }) => {
   const { port } = new URL(group.url(1))
+
   const status = async (method: string, path: string, headers: Record<string, string>): Promise<number> => {
     const asked = request({ port, method, path, headers }).end(method === 'PUT' ? 'x' : undefined)
     const [response] = await once(asked, 'response')
     response.resume()
     return response.statusCode
   }
+
   is(await status('PUT', '/keys/a', { host: 'evil.example' }), 403)
   is(await status('PUT', '/keys/a', { origin: 'https://evil.example' }), 403)
   is(await status('GET', '/keys/a', { 'sec-fetch-site': 'cross-site' }), 403)
@@ -151,12 +170,15 @@ test('requests from foreign web pages are refused, but /healthz accepts any host
 
 test('only one of several clients can create a key', async ({ visitor }) => {
   const create = { value: 'x', headers: { 'if-none-match': '*' } }
+
   const responses = await Promise.all(nodes.map((node) => visitor.ask(node, 'PUT /keys/lock', create)))
+
   equal(responses.map(({ status }) => status).sort(), [201, 412, 412])
 })
 
 test('a lease expires unless it is renewed', async ({ visitor }) => {
   const watched = visitor.watch(3, 'short')
+
   await watched.next()
   await visitor.ask(1, 'PUT /keys/kept?ttlMs=60000', { value: 'x' })
   const expiry = async (request: string): Promise<number> => {
@@ -164,8 +186,10 @@ test('a lease expires unless it is renewed', async ({ visitor }) => {
     is(status, 200)
     return (body as { expiresAtMs: number }).expiresAtMs
   }
+
   const before = await expiry('GET /keys/kept')
   ok((await expiry('PATCH /keys/kept?ttlMs=600000')) >= before + 540_000)
+
   await visitor.ask(1, 'PUT /keys/short?ttlMs=2000', { value: 'x' })
   for await (const { change } of watched) if (change === 'delete') break
   is((await visitor.ask(3, 'GET /keys/short')).status, 404)
@@ -175,6 +199,7 @@ test('a lease expires unless it is renewed', async ({ visitor }) => {
 test('a key without a lease cannot be renewed', async ({ visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   const { status, body } = await visitor.ask(1, 'PATCH /keys/a?ttlMs=1000')
+
   is(status, 409)
   is(body.error?.code, 'no-lease')
 })
@@ -202,11 +227,13 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /cursor of the previous page/, 'POST /queries/store/history', asJson({ key: 'a', cursor: 'x' })],
     [400, /unknown parameter revision$/, 'DELETE /keys/a?revision=1'],
   ]
+
   for (const [status, message, request, question] of cases) {
     const response = await visitor.ask(1, request, question)
     is(response.status, status, request)
     match(response.body.error?.message ?? '', message)
   }
+
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
@@ -217,6 +244,7 @@ test('all places accept the same keys', async ({ visitor }) => {
   }
   for (const key of [...keys.valid, ...keys.invalid]) {
     const isValid = keys.valid.includes(key)
+
     // A URL cannot express half of a surrogate pair. These are the bytes that a naive encoder would send.
     const path = `/keys/${key === 'a\ud800' ? 'a%ED%A0%80' : `-?name=${encodeURIComponent(key)}`}`
     const places: [request: string, input?: object][] = [
@@ -227,12 +255,14 @@ test('all places accept the same keys', async ({ visitor }) => {
       ['POST /queries/store/history', { key }],
       ['POST /commands/store/deletePrefix', { prefix: key }],
     ]
+
     if (key !== '') places.push(['POST /queries/store/list', { prefix: key }])
     if (key !== '' && !isValid) places.push(['POST /watches/store/changes', { prefix: key }])
     for (const [request, input] of places) {
       const { status } = await visitor.ask(1, request, input && asJson(input))
       is(status < 300 ? 'accepted' : status, isValid ? 'accepted' : 400, `${request} ${JSON.stringify(key)}`)
     }
+
     is(keyContent.safeParse({ key, value: '' }).success, isValid, 'a line of an import file')
   }
 })
@@ -240,11 +270,13 @@ test('all places accept the same keys', async ({ visitor }) => {
 test('the longest key that is not UTF-8 can be exported and imported', async ({ visitor }) => {
   const putAll = async (content: object): Promise<number> =>
     (await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
+
   const contentOf = (bytes: number) => ({
     key: '?',
     keyBase64: Buffer.alloc(bytes, 0xff).toString('base64'),
     value: '',
   })
+
   for (const [bytes, status] of [
     [0, 400],
     [1_001, 400],
@@ -252,13 +284,16 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
   ] as const) {
     is(await putAll(contentOf(bytes)), status)
   }
+
   const [listed] = (await visitor.ask(1, 'POST /queries/store/list')).body.result?.items ?? []
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
 test('a list of keys is checked only up to its first invalid one', async ({ visitor }) => {
   const keys = Array.from({ length: 1_000 }, () => 0)
+
   const { body } = await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
+
   match(`${body.error?.message}`, /valid: keys\.0: [^;]*$/)
 })
 
@@ -268,6 +303,7 @@ test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', asyn
     is((await visitor.ask(1, 'GET /keys/a')).body.value, value)
   }
   is((await fetch(`${group.url(1)}/keys/a`, { method: 'PUT' })).status, 200)
+
   await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
   match(await (await fetch(`${group.url(1)}/keys/a`)).text(), '"value":"/w==","encoding":"base64"')
 })
@@ -280,6 +316,7 @@ test('a node without a majority returns its last state only on request', async (
   await visitor.untilHealthy([2, 3])
   is((await visitor.ask(2, 'PUT /keys/a', { value: 'new' })).status, 200)
   is((await visitor.ask(1, 'GET /keys/a?stale=true')).body.value, 'old')
+
   group.network.heal()
   await visitor.untilHealthy([1])
   is((await visitor.ask(1, 'GET /keys/a')).body.value, 'new')
@@ -288,9 +325,11 @@ test('a node without a majority returns its last state only on request', async (
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
   const options = { ...patient, insecure: false }
   const group = await DevGroup.open(storeService, options)
+
   for (const role of ['reader', 'client'] as const) {
     await group.createToken(`the-${role}`, { role, token: role })
   }
+
   const statusOf = async (method: string, token: string): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await fetch(`${group.url(1)}/keys/a`, { method, headers })).status
@@ -302,15 +341,18 @@ test('a reader can only read keys, a client can also change them, and the log na
   ] as const) {
     equal([await statusOf(method, 'reader'), await statusOf(method, 'client')], [reader, client], method)
   }
+
   const logged = [...group.node(1).replica.history.entries()]
     .reverse()
     .flatMap(({ records }) => records)
     .filter(({ kind, name }) => kind === 'command' && !name.startsWith('$'))
     .map(({ name, input }) => [name, (input as { caller: { name: string } }).caller.name])
+
   equal(logged, [
     ['put', 'the-client'],
     ['delete', 'the-client'],
   ])
+
   await group.close()
 })
 
@@ -324,7 +366,9 @@ test('a request changes nothing if its client disconnects before sending all of 
   })
   const options = { method: 'PUT', body, duplex: 'half', signal: client.signal } as const
   const asked = fetch(`${group.url(1)}/keys/a`, options).catch((error: Error) => error.name)
+
   setTimeout(() => client.abort(), 50)
+
   is(await asked, 'AbortError')
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })

@@ -41,6 +41,7 @@ async function open(): Promise<Context> {
     history,
     insecure: true,
   })
+
   const keys = Array.from({ length: 300 }, (_, place) => `key/${place}`)
   for (const key of keys) await put(node.replica, key, key.padEnd(60_000, '.'))
   const { port } = new URL(await node.listen(0))
@@ -55,6 +56,7 @@ async function close({ node }: Context): Promise<void> {
 test.before(async (context) => {
   Object.assign(context, await open())
 })
+
 test.after(close)
 
 /** Sends requests to a node. The node runs in this process, so `watch` can return its `ServerResponse`. */
@@ -93,10 +95,13 @@ test('a client that does not read its answer is disconnected, but a client that 
     is(socket.timeout, patient.unreadMs)
     return socket.setTimeout(100)
   }
+
   const waits = await watch('none')
   await once(waits, 'timeout')
   await once(await watch(''), 'close')
+
   is(waits.destroyed, false)
+
   waits.destroy()
 })
 

@@ -14,6 +14,7 @@ const test = suite<Context>('watch')
 test.before.each(async (context) => {
   Object.assign(context, await openNodes())
 })
+
 test.after.each(({ group }) => group.close())
 
 function openStream(url: string, input: object = {}): Promise<Response> {
@@ -36,6 +37,7 @@ test('a watcher receives the present keys with its prefix, and then their change
   const watched = visitor.watch(1, 'a/')
   const first = await watched.next()
   equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', revision: 2 } })
+
   await visitor.ask(2, 'PUT /keys/b/1', { value: 'not below' })
   await visitor.ask(2, 'PUT /keys/a/2', { value: 'y' })
   await visitor.ask(2, 'DELETE /keys/a/1')
@@ -51,6 +53,7 @@ test('the current keys arrive in parts, all from one revision, and a transaction
 }) => {
   const keys = Array.from({ length: 10 }, (_, key) => ({ key: `${key}`, value: '.'.repeat(40_000) }))
   const putAll = () => visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
+
   await putAll()
   const { body } = await openStream(group.url(1))
   await putAll()
@@ -59,6 +62,7 @@ test('the current keys arrive in parts, all from one revision, and a transaction
     text += Buffer.from(part)
     if (text.includes('"revision":3}]\n')) break
   }
+
   const values = [...text.matchAll(/^data: (\[.*)/gm)].map(([, json]) => JSON.parse(`${json}`) as KeyChange[])
   const revisions = values.map((changes) =>
     changes.flatMap((each) => (each.type === 'put' ? each.revision : [])).join(''),
@@ -74,12 +78,15 @@ test('a previous value is from the revision before, however often a transaction 
     ({ type: 'put', key: 'a', value: Buffer.from(text), lease: null, withPrevious: false }) as const
   const remove = { type: 'delete', range: { from: 'a' }, withPrevious: false } as const
   const caller = { name: 'ann', hasShare: false }
+
   for (const success of [[put('old')], [remove, put('new'), remove]]) {
     await replica.submit.transact({ comparisons: [], success, failure: [], caller })
   }
+
   const watches = new Watches(group.node(1).service)
   const news = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
   watches.close()
+
   ok(news?.type === 'events')
   equal(
     news.events.map(({ before }) => before?.modRevision),
@@ -89,7 +96,9 @@ test('a previous value is from the revision before, however often a transaction 
 
 test('the headers of a stream keep proxies from buffering it', async ({ group }) => {
   const { headers, body } = await openStream(group.url(1))
+
   await body?.cancel()
+
   is(headers.get('x-accel-buffering'), 'no')
   match(headers.get('cache-control') ?? '', /no-transform/)
 })
@@ -97,8 +106,10 @@ test('the headers of a stream keep proxies from buffering it', async ({ group })
 test('a slow watcher receives every value, in order', async ({ visitor }) => {
   const revisions = Array.from({ length: 100 }, (_, place) => place + 2)
   const watched = visitor.watch(1, '')
+
   await watched.next()
   for (const _ of revisions) await visitor.ask(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
+
   equal(
     (await changesTo(watched, 101)).map(({ data }) => data.revision),
     revisions,
@@ -115,8 +126,10 @@ test('a watch continues after any revision that is not compacted', async ({ grou
       text += Buffer.from(part)
       if (text.includes('current')) break
     }
+
     return `${status} ${[...text.matchAll(/"value":"(.)"/g)].map(([, value]) => value)}`
   }
+
   equal(await Promise.all([1, 2, 3, 4, 5].map(ask)), ['410 ', '200 b,c', '200 c', '200 ', '400 '])
 })
 
@@ -134,6 +147,7 @@ test('a watcher receives the changes that its replica has missed during a partit
   await visitor.ask(2, 'PUT /keys/new', { value: 'y' })
   group.network.heal()
   const seen = await changesTo(watched, 4)
+
   // A stream does not always report a short loss of the majority.
   const changes = seen.filter(({ change }) => change !== 'no-quorum')
   equal(changes.map(({ change, data }) => `${change} ${data.key}`).sort(), ['delete gone', 'put new'])
@@ -143,12 +157,15 @@ test('after `force`, no revision is used again, and each watch must start over',
   group,
   visitor,
 }) => {
-  const [first, second] = [group.node(1).replica, group.node(2).replica]
+  const first = group.node(1).replica
+  const second = group.node(2).replica
   const caller = { name: 'ann', hasShare: false }
   const put = ({ submit }: StoreReplica) =>
     submit.put({ key: 'a', value: Buffer.from('x'), condition: 'any', ttlMs: null, caller })
+
   const { body } = await openStream(group.url(2))
   ok(body !== null)
+
   const parts = body.pipeThrough(new TextDecoderStream())
   group.network.partition([[1], [2, 3]])
   const lost = await put(second)
@@ -156,6 +173,7 @@ test('after `force`, no revision is used again, and each watch must start over',
   await waitUntil(() => first.status.obstacle !== null)
   first.admin.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).revision > lost.revision + 1e9)
+
   group.network.heal()
   // The stream ends without the new value.
   for await (const part of parts) is(part.includes('"type":"put"'), false)

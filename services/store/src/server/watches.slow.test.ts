@@ -24,6 +24,7 @@ test.before.each(async () => {
   await node.replica.ready()
   watches = new Watches(node.service)
 })
+
 test.after.each(() => node.close())
 
 const put = (key: string): TransactionStep => ({ type: 'put', key, value: Buffer.from('x'), lease: null })
@@ -37,24 +38,32 @@ async function transact(...success: TransactionStep[]): Promise<void> {
 function openIdle(prefix: string) {
   const wakes: string[] = []
   const from = watches.state.revision + 1
+
   const watch = watches.open({ ranges: [withPrefix(prefix)], from, wake: () => wakes.push(prefix) })
+
   is(watch.next(), null)
+
   const read = (): unknown => {
     const news = watch.next()
     return news?.type === 'events'
       ? news.events.map(({ key, modRevision }) => `${key} ${modRevision}`)
       : news?.type
   }
+
   return { watch, wakes, read }
 }
 
 test('a watch wakes once for its own changes, and never for others or their compaction', async () => {
-  const [own, twin, closed] = [openIdle('a/'), openIdle('a/'), openIdle('a/')]
+  const own = openIdle('a/')
+  const twin = openIdle('a/')
+  const closed = openIdle('a/')
+
   closed.watch.close()
   for (const key of ['a', 'a0', 'b']) await transact(put(key))
   await node.replica.submit.compact({ revision: 4 })
   await waitUntil(() => watches.state.intact === 4)
   equal([own.wakes, own.watch.progress], [[], 4])
+
   for (const key of ['a/1', 'a/2']) await transact(put(key))
   for (const { wakes, watch, read } of [own, twin]) {
     equal([wakes, watch.progress, read()], [['a/'], null, ['a/1 5', 'a/2 6']])
@@ -72,8 +81,10 @@ test('a watch sees a key that one transaction puts and deletes', async () => {
 
 test('an import cancels a watch, even if it has none of its keys', async () => {
   const { wakes, read } = openIdle('a')
+
   await node.replica.submit.import({ revision: 100, leaseOwner: 'ann', leases: [], keys: [], caller })
   await turn()
+
   equal([wakes, read()], [['a'], 'compacted'])
 })
 

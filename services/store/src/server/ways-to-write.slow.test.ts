@@ -38,8 +38,16 @@ CommandWindow.prototype.run = function (this: CommandWindow, sender, command, su
 
 /** Makes each method write if it can, and respond immediately. Each ignores the fields of the others. */
 const etcdRequest = (value: string) => ({
-  ...{ key: btoa('key'), value: btoa(value), ID: 9, TTL: 60, revision: 1, name: btoa('leaders'), lease: 8 },
-  ...{ action: 'DEACTIVATE', alarm: 'NOSPACE', leader: { key: btoa('key') } },
+  key: btoa('key'),
+  value: btoa(value),
+  ID: 9,
+  TTL: 60,
+  revision: 1,
+  name: btoa('leaders'),
+  lease: 8,
+  action: 'DEACTIVATE',
+  alarm: 'NOSPACE',
+  leader: { key: btoa('key') },
   create_request: { key: btoa('key') },
   success: [{ request_put: { key: btoa('key'), value: btoa(value) } }],
 })
@@ -51,6 +59,7 @@ async function sendHttp(method: string, path: string, token: string, body: strin
     body,
     headers: { authorization: `Bearer ${token}`, ...type },
   })
+
   const reader = (response.body as ReadableStream<Uint8Array>).getReader()
   const { value = [] } = await reader.read()
   await reader.cancel()
@@ -72,6 +81,7 @@ async function* listWays(): AsyncIterable<Way> {
       send: (token, value) => sendHttp(method, path, token, format(value)),
     }
     if (!isOperation(route)) continue
+
     yield {
       name: `WebSocket ${template}`,
       async send(token, value) {
@@ -104,11 +114,13 @@ test.before(async () => {
     callMemoryBytesMax: 2_000_000,
     log: log.logger,
   })
+
   await node.replica.ready()
   url = await node.listen(0)
   await node.service.identities.addToken('operator', 'operator', { role: 'operator' })
   for await (const way of listWays()) ways.push(way)
 })
+
 test.after(() => node.close())
 
 /**
@@ -136,6 +148,7 @@ const denied = /forbidden|permission denied/
 
 test('each call that writes checks the role, waits in the window, and is audited if it needs an operator', async () => {
   const reached = new Set<string>()
+
   for (const [place, way] of ways.entries()) {
     await sendHttp('PUT', '/keys/leaders/first', 'operator', 'leads')
     const { commands, windowed, audit } = await observe(way, 'operator')
@@ -155,13 +168,16 @@ test('each call that writes checks the role, waits in the window, and is audited
     )
     for (const role of ['reader', 'fencer'] as const) {
       const { response, commands, audit } = await observe(way, await createToken(role, place))
+
       match(response, denied, `${way.name} by a ${role}: ${response}`)
       equal([way.name, role, commands], [way.name, role, []])
+
       // A fencer may not even list the alarms, so the node never learns that it wants to change one.
       const isAudited = needsOperator && !(role === 'fencer' && way.name.endsWith('/Alarm'))
       equal([way.name, role, audit], [way.name, role, isAudited ? [403] : []])
     }
   }
+
   const { reducers } = storeService.machine.definition
   equal([...reached].sort(), Object.keys(reducers).sort())
 })
@@ -170,12 +186,16 @@ test('a client whose streams have used up its memory can write short values in e
   using socket = await RawSocket.open(url)
   const call = { token: 'operator', body: '{"prefix":"none"}' }
   let streams = 0
+
   while (streams < 500 && (await socket.begin('/watches/store/changes', call)).isStream) streams += 1
   ok(streams > 50 && streams < 500, `${streams} streams`)
+
   const puts = ways.filter(({ name }) => /^PUT |\/(put|putAll|Put|Txn)$/.test(name))
   is(puts.length, 9)
+
   for (const way of puts) {
     is((await observe(way, 'operator')).commands.length, 1, way.name)
+
     const { response, commands } = await observe(way, 'operator', 'x'.repeat(20_000))
     match(response, /overloaded|too many requests/, `${way.name}: ${response}`)
     equal(commands, [])

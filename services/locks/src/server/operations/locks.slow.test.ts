@@ -12,11 +12,14 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
   const a = (await nodes.submit('openSession', { application, ttlMs: 300_000 })).body.session
   const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'x', { value: 'hello', owner: 'o' })
+
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
   const { body } = await nodes.query('get', { lock: 'x' }, { node: 2 })
   const { tag, ...shown } = body
   ok(tag !== (await nodes.query('get', { lock: 'unused' })).body.tag)
-  const [held, asked] = [body.holders[0].sinceMs, body.waiters[0].sinceMs]
+
+  const held = body.holders[0].sinceMs
+  const asked = body.waiters[0].sinceMs
   ok(held > 0 && asked >= held)
   equal(shown, {
     lock: 'x',
@@ -53,6 +56,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
       },
     ],
   })
+
   const unused = await nodes.query('get', { lock: 'unused' })
   equal([unused.status, unused.body.holders, unused.body.waiting], [200, [], 0])
 })
@@ -61,37 +65,45 @@ test('an exclusive lock has no sharers, even if its owner also acquires it in sh
   nodes,
 }) => {
   const session = await nodes.openSession()
+
   await nodes.acquire(session, 'reentered')
   const wants = [{ mode: 'shared', lock: 'reentered' }]
   for (const id of ['1', '2']) {
     is((await nodes.acquire(session, id, { wants, reentrant: true })).body.status, 'granted')
   }
+
   const { holders, sharers } = (await nodes.query('get', { lock: 'reentered' })).body
   equal([holders.length, sharers], [3, 0])
 })
 
 test('names may be long, and contain any characters', async ({ nodes }) => {
   const session = await nodes.openSession()
+
   for (const lock of ['a/b/c', 'Größe ?&#%', '語'.repeat(512)]) {
     const { body } = await nodes.acquire(session, lock.slice(0, 9), { wants: [{ mode: 'exclusive', lock }] })
+
     equal(Object.keys(body.tokens), [lock])
     is((await nodes.query('get', { lock })).body.holders[0].session, session)
     is((await nodes.query('validate', { lock, token: body.tokens[lock] })).body, true)
   }
+
   is((await nodes.acquire(session, '__proto__')).body.error.code, 'bad-request')
 })
 
 test('locks are listed by prefix, in pages', async ({ nodes }) => {
   const session = await nodes.openSession()
+
   for (const lock of ['list/1', 'list/2', 'list/3', 'lisu']) {
     await nodes.acquire(session, lock.replace('/', '-'), {
       wants: [{ mode: 'exclusive', lock }],
     })
   }
+
   const names = async (page: object): Promise<unknown[]> => {
     const { body } = await nodes.query('list', { prefix: 'list/', ...page })
     return [...body.items.map(({ lock }: { lock: string }) => lock), body.cursor]
   }
+
   equal(await names({ limit: 2 }), ['list/1', 'list/2', 'list/2'])
   equal(await names({ limit: 2, cursor: 'list/2' }), ['list/3', null])
   equal(await names({ limit: 3, cursor: 'a' }), ['list/1', 'list/2', 'list/3', null])
@@ -102,28 +114,37 @@ test('long values make the pages of a list shorter, but no lock is left out', as
   const session = await nodes.openSession()
   const value = '\x01'.repeat(4_096)
   const names = Array.from({ length: 70 }, (_, place) => `long/${place + 100}`)
+
   await Promise.all(
     names.map((lock) =>
       nodes.acquire(session, lock.replace('/', '-'), { value, wants: [{ mode: 'exclusive', lock }] }),
     ),
   )
+
   const wants = [{ mode: 'shared', lock: 'much' }]
   await Promise.all(names.map((_, place) => nodes.acquire(session, `${place}`, { value, wants })))
   const listed: string[] = []
   for (let after: string | null = 'long/'; after !== null; ) {
     const { body } = await nodes.query('list', { prefix: 'long/', limit: 1_000, cursor: after })
+
     const { length } = JSON.stringify(body)
+
     ok(length <= 1_000_000, `${length}`)
+
     listed.push(...body.items.map(({ lock }: { lock: string }) => lock))
     after = body.cursor
   }
+
   equal(listed, names)
+
   const { sharers, holders } = (await nodes.query('get', { lock: 'much' })).body
   is(sharers, 70)
   ok(holders.length > 10 && holders.length < 70)
+
   const { requests, requestList } = (await nodes.query('session', { session })).body
   is(requests, 140)
   ok(requestList.length > 10 && requestList.length < 140)
+
   await nodes.submit('closeSession', { session })
 })
 
@@ -132,10 +153,13 @@ test('a token is valid while its holder has the lock', async ({ nodes }) => {
   const { body } = await nodes.acquire(session, 'fenced')
   const valid = async (token: number): Promise<unknown> =>
     (await nodes.query('validate', { lock: 'fenced', token }, { node: 2 })).body
+
   const token = body.tokens.fenced
   equal([await valid(token), await valid(token + 1)], [true, false])
+
   await nodes.release(session, 'fenced')
   is(await valid(token), false)
+
   const { body: again } = await nodes.acquire(session, 'fenced')
   ok(again.tokens.fenced > token)
   is((await nodes.query('validate', { lock: 'fenced', token: 'x' })).status, 400)
@@ -145,9 +169,11 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
   const session = await nodes.openSession()
   const wants = [{ mode: 'shared', lock: 'shared' }]
   const tokens: number[] = []
+
   for (let id = 0; id < 30; id++) {
     tokens.push((await nodes.acquire(session, `${id}`, { wants })).body.tokens.shared)
   }
+
   for (const token of [tokens[0], tokens.at(-1)]) {
     is((await nodes.query('validate', { lock: 'shared', token })).body, true)
   }
@@ -157,12 +183,15 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
 
 test('named values are set by the holder, and stay after the release', async ({ nodes }) => {
   const session = await nodes.openSession()
+
   await nodes.acquire(session, 'valued')
   const set = (name: string, value: string | null) =>
     nodes.submit('setValue', { session, id: 'valued', lock: 'valued', name, value })
   is((await set('position', '42')).status, 200)
+
   for (let n = 1; n < 16; n++) await set(`${n}`, '')
   equal((await set('one-more', '')).body.error.code, 'too-many-values')
+
   for (let n = 1; n < 16; n++) await set(`${n}`, null)
   await nodes.release(session, 'valued')
   equal((await nodes.query('get', { lock: 'valued' })).body.values, { position: '42' })
@@ -170,15 +199,18 @@ test('named values are set by the holder, and stay after the release', async ({ 
 })
 
 test('a client that follows a lock also sees changes that happen between its requests', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
   const get = (seen?: string, holdMs = 0) =>
     nodes.query('get', { lock: 'followed', seen }, { holdMs, node: 3 })
   const first = get((await get()).body.tag, 50_000)
+
   await nodes.untilPolling({ node: 3 })
   await nodes.acquire(a, 'followed')
   const { body } = await first
   is(body.holders[0].session, a)
   equal((await get(body.tag)).body, body)
+
   await nodes.release(a, 'followed')
   await nodes.acquire(b, 'followed')
   const { body: second } = await get(body.tag, 50_000)
@@ -191,6 +223,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
   const { app } = nodes.node(3)
   const { tag: seen } = (await nodes.query('get', { lock: 'left' })).body
   const controller = new AbortController()
+
   // The node cannot read until it receives messages again.
   nodes.network.withhold(3)
   const asked = once(app.server, 'request')
@@ -200,6 +233,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
     body: JSON.stringify({ lock: 'left', seen }),
     signal: controller.signal,
   })
+
   const [, response] = await asked
   await nodes.untilPolling({ node: 3 })
   controller.abort()
@@ -210,6 +244,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
 
 test('all clients that wait for the same change share the text of the answer', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'shared text')
+
   const show = () => showLock(nodes.replica().state, 'shared text')
   is(show(), show())
   ok(Object.isFrozen(show()))

@@ -15,7 +15,9 @@ test('several locks are granted in one step, and a repeated request gets the sam
 }) => {
   const session = await nodes.openSession()
   const wants = [exclusive('a/b'), { mode: 'permits', lock: 'pool', count: 2, of: 3 }]
+
   const granted = await nodes.acquire(session, 'first', { wants })
+
   is(granted.status, 200)
   is(granted.body.status, 'granted')
   equal(Object.keys(granted.body.tokens), ['a/b', 'pool'])
@@ -26,10 +28,13 @@ test('several locks are granted in one step, and a repeated request gets the sam
 })
 
 test('a request with waitMs 0 is refused if the lock is not free', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'try')
   const refused = await nodes.acquire(b, 'try', { waitMs: 0 }, { holdMs: 10_000 })
   equal([refused.status, refused.body], [200, { status: 'none' }])
+
   const waiting = await nodes.acquire(b, 'try', { id: 'later' })
   equal([waiting.status, waiting.body], [200, { status: 'waiting', others: 0 }])
 })
@@ -37,21 +42,27 @@ test('a request with waitMs 0 is refused if the lock is not free', async ({ node
 test('a waiting client is answered as soon as its lock is granted, even if the release went to another node', async ({
   nodes,
 }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'held')
   const later = nodes.acquire(b, 'held', {}, { holdMs: 50_000, node: 2 })
   await nodes.untilPolling({ node: 2 })
   await nodes.release(a, 'held')
   const { status, body } = await later
+
   equal([status, body.status], [200, 'granted'])
   is(await nodes.polling(2), 0)
 })
 
 test('after holdMs the client gets an answer, and its request keeps waiting', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'slow')
   const first = await nodes.acquire(b, 'slow', {}, { holdMs: 20 })
   equal([first.status, first.body], [200, { status: 'waiting', others: 0 }])
+
   const followed = nodes.query('request', { session: b, id: 'slow' }, { holdMs: 50_000, node: 3 })
   await nodes.untilPolling({ node: 3 })
   await nodes.release(a, 'slow')
@@ -60,19 +71,25 @@ test('after holdMs the client gets an answer, and its request keeps waiting', as
 })
 
 test('a waiting client is answered as soon as its request has waited for waitMs', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'impatient')
   const { status, body } = await nodes.acquire(b, 'impatient', { waitMs: 50 }, { holdMs: 50_000 })
+
   equal([status, body], [200, { status: 'none' }])
 })
 
 test('a waiting request is answered when it is released or its session ends', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'given-up')
   const cancelled = nodes.acquire(b, 'given-up', { id: '1' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   await nodes.release(b, '1')
   equal((await cancelled).body, { status: 'none' })
+
   const ended = nodes.acquire(b, 'given-up', { id: '2' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   await nodes.submit('closeSession', { session: b }, { node: 2 })
@@ -85,6 +102,7 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
   const session = await nodes.openSession()
   const untilLost = (id: string) =>
     nodes.query('request', { session, id, until: 'lost' }, { holdMs: 50_000, node: 2 })
+
   for (const [lock, end] of [
     ['forced', () => nodes.submit('forceRelease', { lock: 'forced' })],
     ['given-back', () => nodes.release(session, 'given-back', { node: 3 })],
@@ -93,31 +111,40 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
     const response = untilLost(lock)
     await nodes.untilPolling({ node: 2 })
     await end()
+
     equal((await response).body, { status: 'none' })
   }
+
   await nodes.acquire(session, 'ended')
   const response = untilLost('ended')
   await nodes.untilPolling({ node: 2 })
   await nodes.submit('endSession', { session })
+
   is((await response).status, 410)
   is(await nodes.polling(2), 0)
 })
 
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
-  const [short, long] = [await nodes.openSession({ ttlMs: 2_000 }), await nodes.openSession()]
+  const short = await nodes.openSession({ ttlMs: 2_000 })
+  const long = await nodes.openSession()
+
   await nodes.acquire(short, 'expiring')
+
   const response = nodes.query(
     'request',
     { session: short, id: 'expiring', until: 'lost' },
     { holdMs: 50_000 },
   )
+
   is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).body.status, 'granted')
   is((await response).status, 410)
   is(await nodes.polling(), 0)
 })
 
 test('a request that can never be granted is refused with the reason', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'x')
   await nodes.acquire(b, 'y')
   await nodes.acquire(a, 'y', { id: 'waits' })
@@ -131,18 +158,22 @@ test('a request that can never be granted is refused with the reason', async ({ 
     ],
   )
   is((await nodes.acquire(b, 'x', { detectDeadlock: false })).body.status, 'waiting')
+
   await nodes.acquire(a, 's', { wants: [{ mode: 'shared', lock: 's' }] })
   is((await nodes.acquire(a, 's', { id: 'up' })).body.error.code, 'upgrade-rejected')
+
   const other = await nodes.acquire(a, 'p', { wants: [{ mode: 'permits', lock: 's', count: 1, of: 2 }] })
   equal([other.status, other.body.error.code, other.body.error.data.lock], [409, 'permits-differ', 's'])
 })
 
 test('a holder can change the value that describes it, until it releases the lock', async ({ nodes }) => {
   const session = await nodes.openSession()
+
   await nodes.acquire(session, 'leader', { value: 'one' })
   const proclaim = (value: string) => nodes.submit('proclaim', { session, id: 'leader', value })
   is((await proclaim('two')).status, 200)
   is((await nodes.query('get', { lock: 'leader' })).body.holders[0].value, 'two')
+
   await nodes.release(session, 'leader')
   const refused = await proclaim('three')
   equal([refused.status, refused.body.error.code], [409, 'not-holder'])
@@ -151,7 +182,9 @@ test('a holder can change the value that describes it, until it releases the loc
 test('an invalid request, or one without a session, is refused', async ({ nodes }) => {
   is((await nodes.acquire('anybody:gone', 'x')).status, 410)
   is((await nodes.query('request', { session: 'anybody:gone', id: 'x' })).status, 410)
+
   const session = await nodes.openSession()
+
   for (const [body, message] of [
     [{ wants: [] }, /wants/],
     [{ wants: [{ mode: 'alone', lock: 'x' }] }, /mode/],
@@ -164,11 +197,14 @@ test('an invalid request, or one without a session, is refused', async ({ nodes 
     equal([response.status, response.body.error.code], [400, 'bad-request'])
     match(response.body.error.message, message)
   }
+
   is((await nodes.acquire(session, 'x', {}, { holdMs: 60_001 })).status, 400)
 })
 
 test('a client that waits for a lock is woken only by changes of its own request', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'calm')
   const { track } = Waits.prototype
   let sleeps = 0
@@ -182,6 +218,7 @@ test('a client that waits for a lock is woken only by changes of its own request
   await nodes.acquire(b, 'another')
   await nodes.release(a, 'calm')
   is((await waits).body.status, 'granted')
+
   Waits.prototype.track = track
   is(sleeps, 1)
 })
@@ -189,19 +226,25 @@ test('a client that waits for a lock is woken only by changes of its own request
 test('a client that waits for the loss of its lock gets no answer when others enter the queue', async ({
   nodes,
 }) => {
-  const [a, b, c] = [await nodes.openSession(), await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+  const c = await nodes.openSession()
+
   await nodes.acquire(a, 'busy')
   const lost = nodes.query('request', { session: a, id: 'busy', until: 'lost' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   for (const session of [b, c]) await nodes.acquire(session, 'busy')
   await sleep(20)
   is(await nodes.polling(), 1)
+
   await nodes.release(a, 'busy')
   is((await lost).body.status, 'none')
 })
 
 test('a client that disconnects does not end its request', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'left')
   const controller = new AbortController()
   const response = fetch(`${nodes.urls[0]}/commands/locks/acquire?holdMs=50000`, {
@@ -210,11 +253,14 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
     body: JSON.stringify({ session: b, id: 'left', wants: [exclusive('left')] }),
     signal: controller.signal,
   })
+
   await nodes.untilPolling()
   controller.abort()
   is(await response.catch(() => 'disconnected'), 'disconnected')
+
   await nodes.untilPolling({ polls: 0 })
   is(await nodes.polling(), 0)
+
   await nodes.release(a, 'left', { node: 2 })
   is((await nodes.query('request', { session: b, id: 'left' }, { node: 3 })).body.status, 'granted')
 })
@@ -226,6 +272,7 @@ test('a node without a majority does not confirm a grant or a token, even for a 
     const { submit } = nodes.replica()
     await submit.openSession({ id: 's', client: 'ann', ttlMs: 60_000, lockDelayMs: 0 })
     nodes.network.partition([[1], [2, 3]])
+
     for (const [name, input] of [
       ['request', { session: 's', id: 'x' }],
       ['validate', { lock: 'x', token: 1 }],
@@ -238,11 +285,14 @@ test('a node without a majority does not confirm a grant or a token, even for a 
 })
 
 test('a client whose node dies keeps its lock, and can continue on another node', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession({ node: 3 }), await nodes.openSession()]
+  const a = await nodes.openSession({ node: 3 })
+  const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'survives', {}, { node: 3 })
   const waits = nodes.acquire(b, 'survives', {}, { holdMs: 50_000 })
+
   await nodes.untilPolling()
   nodes.network.crashNode(3)
+
   is((await nodes.submit('keepAlive', { session: a }, { node: 2 })).status, 200)
   equal((await nodes.acquire(a, 'survives', {}, { node: 2 })).body, granted)
   is((await nodes.release(a, 'survives', { node: 2 })).body.released, true)
@@ -250,12 +300,15 @@ test('a client whose node dies keeps its lock, and can continue on another node'
 })
 
 test('a node that shuts down answers its waiting clients, whose requests keep waiting', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'open')
   const waits = nodes.acquire(b, 'open', {}, { holdMs: 50_000 })
   await nodes.untilPolling()
   await nodes.node(1).app.close()
   const { status, body } = await waits
+
   equal([status, body], [200, { status: 'waiting', others: 0 }])
   is((await nodes.query('request', { session: b, id: 'open' }, { node: 2 })).body.status, 'waiting')
 })

@@ -9,30 +9,36 @@ test('a session is opened, kept alive on another node, and closed on a third', a
   nodes: { submit },
 }) => {
   const opened = await submit('openSession', { ttlMs: 60_000 })
+
   is(opened.status, 200)
   is(opened.body.ttlMs, 60_000)
+
   const name = { session: opened.body.session }
   const kept = await submit('keepAlive', name, { node: 2 })
   is(kept.status, 200)
   ok(kept.body.expiresAtMs >= opened.body.expiresAtMs)
   is((await submit('closeSession', name, { node: 3 })).status, 200)
   is((await submit('closeSession', name)).status, 200)
+
   const gone = await submit('keepAlive', name)
   is(gone.status, 410)
   is(gone.body.error.code, 'session-ended')
 })
 
 test('a client that disconnects before the answer does not renew its session', async ({ nodes }) => {
-  const [left, other] = [await nodes.openSession(), await nodes.openSession()]
+  const left = await nodes.openSession()
+  const other = await nodes.openSession()
   const { body: before } = await nodes.query('session', { session: left })
   const sent = request(`${nodes.urls[0]}/commands/locks/keepAlive`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
   }).end(JSON.stringify({ session: left }))
+
   sent.on('error', () => {})
   const [received] = await once(nodes.node().app.server, 'request')
   await once(received, 'end')
   sent.destroy()
+
   // The node collects renewals for 300 ms, and submits them as one command. So if it renewed `left`, it would
   // do so before it answers the request for `other`.
   is((await nodes.submit('keepAlive', { session: other })).status, 200)
@@ -42,10 +48,10 @@ test('a client that disconnects before the answer does not renew its session', a
 test('a repeated id returns the same session, named after the client and the id', async ({
   nodes: { submit },
 }) => {
-  const [first, second] = [
-    await submit('openSession', { id: 'mine', ttlMs: 60_000 }),
-    await submit('openSession', { id: 'mine', ttlMs: 60_000 }, { node: 2 }),
-  ]
+  const first = await submit('openSession', { id: 'mine', ttlMs: 60_000 })
+
+  const second = await submit('openSession', { id: 'mine', ttlMs: 60_000 }, { node: 2 })
+
   is(first.body.session, 'anybody:mine')
   equal(second.body, first.body)
 })
@@ -59,10 +65,13 @@ test('a session can be opened without a body', async ({ nodes }) => {
 })
 
 test('a session shows the locks that it holds and waits for', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const a = await nodes.openSession()
+  const b = await nodes.openSession()
+
   await nodes.acquire(a, 'shown', { value: 'x', owner: 'me' })
   await nodes.acquire(b, 'shown')
   const { body } = await nodes.query('session', { session: a }, { node: 2 })
+
   const { expiresAtMs, ...rest } = body
   ok(expiresAtMs > 0)
   equal(rest, {
@@ -91,6 +100,7 @@ test('sessions are listed in pages', async ({ nodes: { submit, query } }) => {
   const first = await query('sessions', { prefix: 'anybody:list', limit: 2 })
   const names = ({ body }: typeof first) => body.items.map((each: { session: string }) => each.session)
   equal(names(first), ['anybody:list-1', 'anybody:list-2'])
+
   const rest = await query('sessions', { prefix: 'anybody:list', limit: 2, cursor: first.body.cursor })
   equal([names(rest), rest.body.cursor], [['anybody:list-3'], null])
   equal(names(await query('sessions', { prefix: 'anybody:list', cursor: 'a' })).length, 3)
@@ -104,6 +114,7 @@ test('an invalid session is refused with the reason', async ({ nodes: { submit }
     [{ id: 'x'.repeat(61) }, /id/],
   ] as const) {
     const { status, body: response } = await submit('openSession', body)
+
     is(status, 400)
     is(response.error.code, 'bad-request')
     match(response.error.message, message)

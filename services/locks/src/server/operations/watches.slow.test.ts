@@ -28,8 +28,11 @@ class Reader {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
     }
+
     const reader = new Reader(await fetch(`${urls[node - 1]}/watches/locks/${name}`, request))
+
     equal(await reader.next(), name === 'losses' ? { type: 'check' } : null)
+
     return reader
   }
 
@@ -55,6 +58,7 @@ class Reader {
         for (const each of parts) this.#take(each)
       },
     })
+
     await body?.pipeThrough(new TextDecoderStream()).pipeTo(sink, options)
   }
 
@@ -67,24 +71,31 @@ class Reader {
 test('a watch reports only changes of locks with its prefix', async ({ nodes }) => {
   const reader = await Reader.open(nodes, 'changes', { prefix: 'wanted/' }, 2)
   const session = await nodes.openSession()
+
   await nodes.acquire(session, 'other')
   await nodes.acquire(session, 'x', { wants: [{ mode: 'exclusive', lock: 'wanted/x' }] })
   equal(await reader.next(), ['wanted/x'])
+
   await nodes.release(session, 'x')
   equal(await reader.next(), ['wanted/x'])
   equal(reader.received, [])
+
   await reader.close()
 })
 
 test("a session's watch reports its own losses and its end", async ({ nodes }) => {
-  const [session, other] = [await nodes.openSession(), await nodes.openSession()]
+  const session = await nodes.openSession()
+  const other = await nodes.openSession()
   const losses = await Reader.open(nodes, 'losses', { session }, 3)
+
   await nodes.acquire(other, 'foreign')
   await nodes.acquire(session, 'own')
   for (const lock of ['foreign', 'own']) await nodes.submit('forceRelease', { lock })
   equal(await losses.next(), { type: 'lost', id: 'own', reason: 'forced' })
+
   await nodes.submit('closeSession', { session })
   equal([await losses.next(), losses.received], [{ type: 'session-ended', reason: 'closed' }, []])
+
   await losses.close()
 })
 
@@ -94,6 +105,7 @@ test('if too many locks change together, a watch says that any may have changed'
     const wants = Array.from({ length: 64 }, (_, n) => ({ mode: 'exclusive', lock: `many/${id}/${n}` }))
     await nodes.acquire(session, `${id}`, { wants })
   }
+
   const reader = await Reader.open(nodes, 'changes', { prefix: 'many/' })
   await nodes.submit('closeSession', { session })
   while ((await reader.next()) !== null);
@@ -104,12 +116,15 @@ test('a watch reports when its node loses the majority, and continues when the m
   nodes,
 }) => {
   const reader = await Reader.open(nodes, 'changes', { prefix: 'again' }, 3)
+
   nodes.network.partition([[1, 2], [3]])
   await reader.next('no-quorum')
   const session = await nodes.openSession()
   await nodes.acquire(session, 'again')
   nodes.network.heal()
+
   equal(await reader.next(), ['again'])
+
   await reader.close()
 })
 
