@@ -1,4 +1,4 @@
-// Plays a few seeds of the simulation. The command in simulation.ts plays many.
+// Runs a few seeds of the simulation. Use the command in simulation.ts to run more.
 
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'

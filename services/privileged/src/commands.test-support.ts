@@ -7,7 +7,7 @@ export interface Launched {
   readonly ended: Promise<Exit>
   output(): string
 
-  /** Waits for the first line of the output, and returns its number. */
+  /** Waits for the first line of output and parses it as a process id. */
   pid(): Promise<number>
 
   lose(): void
@@ -34,6 +34,7 @@ export function launch(launcher: Launcher, command: string, options: Partial<Lau
     await waitUntil(() => output.includes('\n'))
     return Number.parseInt(output, 10)
   }
+
   return { ended, output: () => output, pid, lose: () => controller.abort(new Error('lost')) }
 }
 

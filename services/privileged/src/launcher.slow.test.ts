@@ -1,4 +1,4 @@
-// The launcher as a child of this process. privileged.slow.test.ts has what needs root.
+// Tests the launcher as a child of this process. The tests that need root are in privileged.slow.test.ts.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -36,20 +36,20 @@ test('a command has the given environment and directory, and one pipe for stdout
   equal(await run(own, 'kill -KILL $$'), [{ code: null, signal: 'SIGKILL' }, ''])
 })
 
-test('a command has no variables or open files of other commands', async () => {
-  const look = () => run(own, 'env | grep "^[AB]="; ls /proc/$$/fd', { env: { PATH, A: '' } })
+test('a command inherits no variables or open files from other commands', async () => {
+  const inspect = () => run(own, 'env | grep "^[AB]="; ls /proc/$$/fd', { env: { PATH, A: '' } })
 
-  const alone = await look()
+  const alone = await inspect()
   match(alone[1], /^A=\n0\n/)
 
   const { ended, lose } = launch(own, 'sleep 1000', { env: { PATH, A: '1', B: '2' } })
-  equal(await look(), alone)
+  equal(await inspect(), alone)
 
   lose()
   is((await ended).signal, 'SIGTERM')
 })
 
-test('a long output arrives completely', async () => {
+test('long output arrives in full', async () => {
   const [exit, output] = await run(own, 'head -c 1000000 /dev/zero')
   equal([exit, output.length], [success, 1_000_000])
 })
@@ -59,13 +59,12 @@ test('the output says why a command cannot be executed', async () => {
   equal([exit.code, output], [126, 'Cannot enter the directory /nowhere: No such file or directory\n'])
 })
 
-test('another user is refused', async () => {
+test('running a command as another user is denied', async () => {
   match(`${await run(own, 'true', { user: 'daemon' }).catch(caught)}`, /does not permit commands of daemon/)
 })
 
 test('a command cannot join the process group of another command', async () => {
   const { ended, pid, lose } = launch(own, 'echo $$; sleep 1000')
-
   const join = `perl -e 'print setpgrp(0, ${await pid()}) ? "joined" : $!'`
 
   equal(await run(own, join), [success, 'Operation not permitted'])
@@ -74,10 +73,9 @@ test('a command cannot join the process group of another command', async () => {
   await ended
 })
 
-test('a command that reads its own output does not hold up the others', async () => {
-  // Each command takes its output away again, and is then silent. The long variable spreads the starts over
-  // several turns of the launcher. So the launcher is busy between seeing that there is output, and reading
-  // it.
+test('a command that reads its own output does not block other commands', async () => {
+  // Each command reads back its own output and then goes silent. The long variable spreads the starts over
+  // several iterations of the launcher's loop, which keeps it busy between detecting output and reading it.
   const thief = `exec perl -e 'open IN, "</dev/stdout"; syswrite STDOUT, "x";
     select undef, undef, undef, rand 0.05; sysread IN, $_, 1; sleep 1000'`
   const env = { PATH, LONG: 'x'.repeat(4_000) }
@@ -110,7 +108,7 @@ test('a command that ignores SIGTERM is killed after `killAfterMs`', async () =>
   is((await ended).signal, 'SIGKILL')
 })
 
-test('a command does not begin if its lease has expired', async () => {
+test('a command does not start if its lease has expired', async () => {
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 0n }
 
   const { ended, output } = launch(own, 'echo begun', { lease })
@@ -120,30 +118,29 @@ test('a command does not begin if its lease has expired', async () => {
 })
 
 test('while this process hangs, a command is killed when its lease expires, even if it prints endlessly', async () => {
-  let leftMs = 3_600_000
+  let remainingMs = 3_600_000
   let isSent = false
   const expiresAtNs = (): bigint => {
-    isSent = leftMs === 1_000
-    return fromNow(leftMs)
+    isSent = remainingMs === 1_000
+    return fromNow(remainingMs)
   }
   const lease = { signal: new AbortController().signal, expiresAtNs }
   const launched = launch(own, 'echo $$; exec yes', { lease })
   const pid = await launched.pid()
 
-  leftMs = 1_000
+  remainingMs = 1_000
   await waitUntil(() => isSent)
   while (!hasEnded(pid)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
 
   instance(await launched.ended.catch(caught), CommandLost)
 })
 
-test('all processes of a command end if the process that launched it is killed', async () => {
+test("a command's processes are killed when the process that launched it is killed", async () => {
   const parent = fork(fileURLToPath(new URL('./launching.test-support.ts', import.meta.url)), {
     silent: true,
   })
 
   const [pid] = await once(parent.stdout as Readable, 'data')
-
   is(hasEnded(Number(`${pid}`)), false)
 
   parent.kill('SIGKILL')
@@ -151,15 +148,15 @@ test('all processes of a command end if the process that launched it is killed',
 })
 
 for (const signal of ['KILL', 'STOP']) {
-  test(`after SIG${signal} to the launcher, its commands are lost and have ended, and new ones can run`, async () => {
+  test(`after SIG${signal} to the launcher, its commands are killed and reported lost, and new commands can run`, async () => {
     const other = launch(own, 'echo $$; exec sleep 1000')
     const pid = await other.pid()
 
-    const ends = [other, launch(own, `kill -${signal} $PPID; sleep 1000`)].map(({ ended }) =>
+    const failures = [other, launch(own, `kill -${signal} $PPID; sleep 1000`)].map(({ ended }) =>
       ended.catch(caught),
     )
 
-    for (const error of await Promise.all(ends)) instance(error, CommandLost)
+    for (const error of await Promise.all(failures)) instance(error, CommandLost)
     is(hasEnded(pid), true)
     equal(await run(own, 'echo again'), [success, 'again\n'])
   })

@@ -1,4 +1,4 @@
-// The editor of the node list, in a temporary folder, and with a `systemctl` that only records its arguments.
+// Tests the node list editor in a temporary folder, with a fake `systemctl` that records its arguments.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,7 +10,7 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { editNodeList, leaveCluster, managedMark, type NodeEntry } from './node-list.ts'
 
-const editor = join(import.meta.dirname, 'node-list.pl')
+const editorScript = join(import.meta.dirname, 'node-list.pl')
 
 const formatNode = (nodeid: number, name: string, extra: string = ''): string =>
   `  node {\n    nodeid: ${nodeid}\n    name: ${name}\n    ring0_addr: 10.0.0.${nodeid}\n${extra}  }\n`
@@ -26,21 +26,20 @@ const entry = (nodeid: number, name: string, ...addresses: string[]): NodeEntry 
   addresses: addresses.length > 0 ? addresses : [`10.0.0.${nodeid}`],
 })
 
-async function open(conf: string = formatConf(founder)) {
+async function openEditor(conf: string = formatConf(founder)) {
   const folder = temporaryFolder('editor')
-  const [etc, storage, socket] = ['etc', 'data', 'socket'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
-  ]
+  const etc = join(folder, 'etc')
+  const storage = join(folder, 'data')
+  const socket = join(folder, 'socket')
 
-  for (const each of [etc, storage]) mkdirSync(each)
+  for (const directory of [etc, storage]) mkdirSync(directory)
   writeFileSync(join(etc, 'corosync.conf'), conf)
   writeFileSync(join(etc, 'authkey'), 'key')
   writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >>${folder}/calls`, { mode: 0o755 })
+
   const env = { PATH: `${folder}:${process.env['PATH']}` }
   const server = createServer({ allowHalfOpen: true }, (connection) => {
-    const child = spawn('perl', [editor, etc, storage, folder], {
+    const child = spawn('perl', [editorScript, etc, storage, folder], {
       env,
       stdio: ['pipe', 'pipe', 'ignore'],
     })
@@ -54,7 +53,7 @@ async function open(conf: string = formatConf(founder)) {
     folder,
     socket,
     read: () => readFileSync(join(etc, 'corosync.conf'), 'utf8'),
-    refuse: (added: readonly NodeEntry[], removed: readonly number[] = []): Promise<string> =>
+    tryEdit: (added: readonly NodeEntry[], removed: readonly number[] = []): Promise<string> =>
       editNodeList(socket, { added, removed }).then(
         () => 'accepted',
         ({ message }) => message,
@@ -63,8 +62,8 @@ async function open(conf: string = formatConf(founder)) {
   }
 }
 
-test('the editor adds and removes entries, also at the same time or twice, and keeps everything else', async () => {
-  await using editor = await open()
+test('the editor adds and removes entries, even concurrently or repeatedly, and keeps everything else', async () => {
+  await using editor = await openEditor()
   const added = [entry(2, 'b'), entry(12, 'c')]
 
   await Promise.all([1, 2, 3].map(() => editNodeList(editor.socket, { added, removed: [7] })))
@@ -77,36 +76,36 @@ test('the editor adds and removes entries, also at the same time or twice, and k
   is(editor.read(), formatConf(formatNode(12, 'c'), formatNode(3, 'b')))
 })
 
-test('the editor accepts nothing but entries of nodes, and no list that Corosync would refuse', async () => {
-  await using editor = await open()
+test('the editor accepts only node entries, and no list that Corosync would reject', async () => {
+  await using editor = await openEditor()
 
   for (const character of ['\n', '\r', '\t', '\0', '{', '}', '#', '$', '/', '\\', '"', 'ü', '\nleave\n']) {
     for (const hostile of [entry(2, `b${character}c`), entry(2, 'b', `10.0.0.2${character}1`)]) {
-      is(await editor.refuse([entry(3, 'c'), hostile]), 'Invalid request', JSON.stringify(hostile))
+      is(await editor.tryEdit([entry(3, 'c'), hostile]), 'Invalid request', JSON.stringify(hostile))
     }
   }
   for (const nodeid of [0, -1, 1.5, 1e6]) {
-    is(await editor.refuse([entry(nodeid, 'b', '::2')]), 'Invalid request')
+    is(await editor.tryEdit([entry(nodeid, 'b', '::2')]), 'Invalid request')
   }
-  match(await editor.refuse([entry(2, 'a')]), /has the name a/)
-  match(await editor.refuse([entry(2, 'b', '10.0.0.1')]), /has the address/)
-  match(await editor.refuse([entry(2, 'b', '10.0.0.2', '10.0.1.2')]), /for each link/)
-  match(await editor.refuse([], [1]), /No node would be left/)
+
+  match(await editor.tryEdit([entry(2, 'a')]), /has the name a/)
+  match(await editor.tryEdit([entry(2, 'b', '10.0.0.1')]), /has the address/)
+  match(await editor.tryEdit([entry(2, 'b', '10.0.0.2', '10.0.1.2')]), /for each link/)
+  match(await editor.tryEdit([], [1]), /No node would be left/)
   is(editor.read(), formatConf(founder))
 })
 
-test('the editor never touches a cluster that others manage', async () => {
+test('the editor never touches a cluster that is managed externally', async () => {
   const conf = formatConf(founder).replace(managedMark, '')
+  await using editor = await openEditor(conf)
 
-  await using editor = await open(conf)
-
-  match(await editor.refuse([entry(2, 'b')]), /does not manage/)
+  match(await editor.tryEdit([entry(2, 'b')]), /does not manage/)
   match(await leaveCluster(editor.socket).catch(({ message }) => message), /does not manage/)
   equal([editor.read(), readdirSync(editor.folder).sort()], [conf, ['data', 'etc', 'socket', 'systemctl']])
 })
 
 test('a host that leaves stops the service before Corosync, and keeps only an archive of its data', async () => {
-  await using editor = await open()
+  await using editor = await openEditor()
 
   // The service and `cluster join` may both ask.
   await Promise.all([1, 2].map(() => leaveCluster(editor.socket)))
@@ -120,7 +119,7 @@ test('a host that leaves stops the service before Corosync, and keeps only an ar
 })
 
 test('a host without a data directory can leave', async () => {
-  await using editor = await open()
+  await using editor = await openEditor()
 
   rmdirSync(join(editor.folder, 'data'))
   await leaveCluster(editor.socket)

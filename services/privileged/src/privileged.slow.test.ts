@@ -1,4 +1,4 @@
-// The launcher as the privileged process: as root, behind a socket, and with a file of users.
+// Tests the launcher as the privileged process: as root, behind a socket, with a list of permitted users.
 
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,26 +27,30 @@ async function open(options: { hasCgroups?: boolean } = {}) {
     onChange: () => {},
     onOutage: (reason) => outages.push(reason),
   })
+
   await waitUntil(() => launcher.users.length > 0)
   return { ...privileged, launcher, outages }
 }
 
-rootTest('a command runs as the first listed user or as the named one, and has nothing of root', async () => {
+rootTest(
+  'a command runs as the named user or else the first listed one, and inherits nothing from root',
+  async () => {
+    await using opened = await open()
+    const command =
+      'id -un >/dev/stdout; id -G; umask; echo $HOME; grep -E "Cap[PE]|SigIgn" /proc/self/status'
+
+    const [, output] = await run(opened.launcher, command)
+
+    match(output, /^nobody\n65534\n0022\n\/\nSigIgn:\t0+\nCapPrm:\t0+\nCapEff:\t0+\n$/)
+    is(
+      (await run(opened.launcher, 'id -un; pwd', { user: 'daemon', directory: undefined }))[1],
+      'daemon\n/usr/sbin\n',
+    )
+  },
+)
+
+rootTest("a command gets its user's current groups", async () => {
   await using opened = await open()
-  const command = 'id -un >/dev/stdout; id -G; umask; echo $HOME; grep -E "Cap[PE]|SigIgn" /proc/self/status'
-
-  const [, output] = await run(opened.launcher, command)
-
-  match(output, /^nobody\n65534\n0022\n\/\nSigIgn:\t0+\nCapPrm:\t0+\nCapEff:\t0+\n$/)
-  is(
-    (await run(opened.launcher, 'id -un; pwd', { user: 'daemon', directory: undefined }))[1],
-    'daemon\n/usr/sbin\n',
-  )
-})
-
-rootTest('a command has the groups that its user has now', async () => {
-  await using opened = await open()
-
   is((await run(opened.launcher, 'id -G'))[1], '65534\n')
 
   // The privileged process has its own mounts, so nothing else sees this file.
@@ -57,7 +61,7 @@ rootTest('a command has the groups that its user has now', async () => {
   is((await run(opened.launcher, 'id -G'))[1], '65534 54321\n')
 })
 
-rootTest('the directory is entered with the permissions of the user', async () => {
+rootTest("the working directory is entered with the user's permissions", async () => {
   await using opened = await open()
 
   const [exit, output] = await run(opened.launcher, 'ls', { directory: dirname(opened.usersFile) })
@@ -66,10 +70,10 @@ rootTest('the directory is entered with the permissions of the user', async () =
   match(output, /Permission denied/)
 })
 
-rootTest('only listed users are permitted, and a change of the list needs no restart', async () => {
+rootTest('only listed users are permitted, and changing the list needs no restart', async () => {
   await using opened = await open()
-
   const { launcher, usersFile } = opened
+
   for (const user of ['root', '0', 'bin', 'nobody\n', 'nobody\0', '# Users']) {
     match(`${await run(launcher, 'id', { user }).catch(caught)}`, /does not permit/)
   }
@@ -83,7 +87,7 @@ rootTest('only listed users are permitted, and a change of the list needs no res
   ])
 })
 
-rootTest('a list that others could have written permits nobody', async () => {
+rootTest('a user list that anyone but root can write permits nobody', async () => {
   await using opened = await open()
   const { launcher, usersFile } = opened
 
@@ -100,7 +104,7 @@ rootTest('a list that others could have written permits nobody', async () => {
   await waitUntil(() => launcher.users.length === 0)
 })
 
-rootTest('a request that the service would never send ends its connection and its commands', async () => {
+rootTest('a malformed request closes the connection and kills its commands', async () => {
   await using privileged = await servePrivileged(['nobody'])
   const start = encode('start', 1, fromNow(3_600_000), '', '/', 3, '/bin/sh', '-c', 'echo "<$$>"; sleep 1000')
   const tooLong = Buffer.from('ffffffff', 'hex')
@@ -109,10 +113,10 @@ rootTest('a request that the service would never send ends its connection and it
   for (const request of [start, tooLong, cutOff, encode(), encode('kill', 1, 1), encode('renew', 1, 'inf')]) {
     const socket = connect(privileged.socket)
     let responses = ''
-
     socket.on('data', (data) => {
       responses += data
     })
+
     socket.write(start)
     await waitUntil(() => /<\d+>/.test(responses))
     socket.write(request)
@@ -141,19 +145,19 @@ if (!hostHasCgroups) console.log('The tests of cgroups are skipped. They need cg
 const cgroupTest = hostHasCgroups ? rootTest : test.skip
 
 for (const hasCgroups of [true, false]) {
-  const where = hasCgroups ? 'with cgroups' : 'without cgroups'
-  const each = hasCgroups ? cgroupTest : rootTest
-  const hideouts = ['env -i timeout 1000', 'setsid', ...(hasCgroups ? ['env -i setsid'] : [])]
+  const variant = hasCgroups ? 'with cgroups' : 'without cgroups'
+  const variantTest = hasCgroups ? cgroupTest : rootTest
+  const detachers = ['env -i timeout 1000', 'setsid', ...(hasCgroups ? ['env -i setsid'] : [])]
 
-  each(`${where}, a run lasts until its background processes have ended`, async () => {
+  variantTest(`${variant}, a run lasts until its background processes exit`, async () => {
     await using opened = await open({ hasCgroups })
-    const runs = hideouts.map((hide) =>
-      run(opened.launcher, `${hide} sh -c 'sleep 0.5; echo done' & sleep 0.1`),
+    const runs = detachers.map((detach) =>
+      run(opened.launcher, `${detach} sh -c 'sleep 0.5; echo done' & sleep 0.1`),
     )
     for (const [, output] of await Promise.all(runs)) is(output, 'done\n')
   })
 
-  each(`${where}, a run lasts while its last process calls execve(2)`, async () => {
+  variantTest(`${variant}, a run lasts while its last process calls execve(2)`, async () => {
     await using opened = await open({ hasCgroups })
     const again = '[ $1 = 200 ] && echo done || exec sh -c "$0" "$0" $(($1 + 1))'
     const command = `setsid sh -c '${again}' '${again}' 0 & sleep 0.02`
@@ -163,19 +167,19 @@ for (const hasCgroups of [true, false]) {
     for (const [, output] of await Promise.all(runs)) is(output, 'done\n')
   })
 
-  each(`${where}, a lost lease ends all processes of its run, and no others`, async () => {
+  variantTest(`${variant}, losing a lease kills all of the run's processes, and no others`, async () => {
     await using opened = await open({ hasCgroups })
     const bystander = launch(opened.launcher, 'echo $$; sleep 1000')
 
-    for (const hide of hideouts) {
-      const command = `${hide} sh -c 'trap "" TERM; echo $$; exec sleep 1000' &`
+    for (const detach of detachers) {
+      const command = `${detach} sh -c 'trap "" TERM; echo $$; exec sleep 1000' &`
       const launched = launch(opened.launcher, command, { killAfterMs: 50 })
       const pid = await launched.pid()
 
       launched.lose()
       await launched.ended
 
-      ok(hasEnded(pid), hide)
+      ok(hasEnded(pid), detach)
     }
 
     is(hasEnded(await bystander.pid()), false)
@@ -185,7 +189,7 @@ for (const hasCgroups of [true, false]) {
   })
 }
 
-cgroupTest('the cgroup of a run is removed at its end', async () => {
+cgroupTest("a run's cgroup is removed when the run finishes", async () => {
   await using opened = await open()
   const command = 'ls -d /sys/fs/cgroup/unified$own /sys/fs/cgroup$own 2>/dev/null'
 

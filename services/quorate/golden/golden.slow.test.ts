@@ -16,14 +16,14 @@ import { openGroup, summarizeStorage } from './group.ts'
 
 const golden = fileURLToPath(new URL('.', import.meta.url))
 const releases = readdirSync(golden).filter((name) => /^\d/.test(name))
-const minorOf = (release: string): string => release.split('.', 2).join('.')
-const minors = [...new Set(releases.map(minorOf))].sort(new Intl.Collator('en', { numeric: true }).compare)
+const toMinorVersion = (release: string): string => release.split('.', 2).join('.')
+const minors = [...new Set(releases.map(toMinorVersion))].sort(
+  new Intl.Collator('en', { numeric: true }).compare,
+)
 
-/**
- * Starts a group on the storages, and checks what record.ts has written. The clients use the recorded token.
- */
-async function checkServices(storages: string): Promise<void> {
-  await using opened = await openGroup(storages)
+/** Starts a group on the data directories, and checks what record.ts wrote, using the recorded token. */
+async function checkServices(dataRoot: string): Promise<void> {
+  await using opened = await openGroup(dataRoot)
   const { store, locks, jobs } = opened
 
   const [text, bytes, deleted] = await Promise.all(
@@ -46,29 +46,27 @@ for (const release of releases) {
   const folder = join(golden, release)
   const states = JSON.parse(readFileSync(join(folder, 'states.json'), 'utf8'))
 
-  test(`a group continues on the storages of ${release}`, async () => {
-    const storages = temporaryFolder('golden')
+  test(`a group starts from the data directories of ${release}`, async () => {
+    const dataRoot = temporaryFolder('golden')
 
-    execFileSync('tar', ['-xzf', join(folder, 'storages.tar.gz'), '-C', storages])
+    execFileSync('tar', ['-xzf', join(folder, 'storages.tar.gz'), '-C', dataRoot])
 
-    equal(await summarizeStorage(storages), states.storage)
-
-    await checkServices(storages)
+    equal(await summarizeStorage(dataRoot), states.storage)
+    await checkServices(dataRoot)
   })
 
   test(`a new group starts from the backup of ${release}`, async () => {
-    const storages = temporaryFolder('golden')
+    const dataRoot = temporaryFolder('golden')
     const { stored, close } = await openBackup(join(folder, 'backup'))
 
-    await restore(stored, join(storages, '1'), {}).finally(close)
+    await restore(stored, join(dataRoot, '1'), {}).finally(close)
 
-    equal(await summarizeStorage(storages), states.backup)
-
-    await checkServices(storages)
+    equal(await summarizeStorage(dataRoot), states.backup)
+    await checkServices(dataRoot)
   })
 
   // A group may mix a release only with the previous minor release.
-  if (minors.indexOf(minorOf(release)) < minors.length - 2) continue
+  if (minors.indexOf(toMinorVersion(release)) < minors.length - 2) continue
 
   test(`a learner catches up with a group of ${release}, and follows it`, async () => {
     const lines = readFileSync(join(folder, 'exchange.jsonl'), 'utf8').trim().split('\n')

@@ -1,4 +1,4 @@
-// Plays all workloads together, without faults.
+// Runs all workloads together, without faults.
 
 import play from './simulation.ts'
 

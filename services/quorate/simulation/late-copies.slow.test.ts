@@ -1,6 +1,6 @@
-// Takes the commands of `admin` from the code. A late copy of a confirmed command changes nothing, or else
-// C4.7 of docs/internals/calls.md names the command with its risk.
-// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+// A late copy of a confirmed `admin` command must change nothing, unless C4.7 in docs/internals/calls.md
+// lists the command with its risk. The list of commands comes from the OpenAPI document.
+// Needs its own process: a real timer from an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'
 import { readFileSync } from 'node:fs'
@@ -40,7 +40,7 @@ const cases: Readonly<Record<string, { readonly before?: Call; readonly later: C
   revoke: { before: addToken('a'), later: addToken('b') },
 }
 
-/** TLS stays outside of the simulation. The server's tls.slow.test.ts repeats these commands. */
+/** TLS is not simulated. The server's tls.slow.test.ts repeats these commands. */
 const testedElsewhere = ['enableTls', 'disableTls']
 
 const readState = async ({ query }: AdminClient) => [
@@ -54,7 +54,6 @@ for (const [name, { before, later }] of Object.entries(cases)) {
   test(`a late copy of ${name} changes nothing`, () =>
     playScene({}, async ({ cluster, client, options }) => {
       const { admin } = connect(cluster.urls('direct', 2), options)
-
       await before?.(admin.submit)
 
       // This opens the connection to node 1, and reads the cluster time.
@@ -68,6 +67,7 @@ for (const [name, { before, later }] of Object.entries(cases)) {
       await cluster.clock.advance(100)
       for (const socket of sockets) socket.isMuted = true
       await confirmed
+
       await later(admin.submit)
       const expected = await readState(admin)
       await cluster.clock.advance(15_000)
@@ -76,7 +76,7 @@ for (const [name, { before, later }] of Object.entries(cases)) {
     }))
 }
 
-test('each other command of admin is listed with its risk', () =>
+test('every other admin command is documented with its risk', () =>
   playScene({}, async ({ cluster }) => {
     const { paths } = await cluster.callNode(1, async ({ app }) =>
       (await app.inject('/admin/openapi.json')).json(),

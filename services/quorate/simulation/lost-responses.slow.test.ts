@@ -1,6 +1,6 @@
-// Takes every command of every client, loses its response, and rejects its retry. The caller must never hear
-// `unapplied`.
-// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+// For every command of every client, drops the response and rejects the retry. The caller must never see the
+// outcome `unapplied`.
+// Needs its own process: a real timer from an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, connect, JobClient, LockClient, StoreClient } from '@quorate/client'
@@ -14,6 +14,7 @@ async function openClients(options: ClientOptions, name: string) {
   const jobs = new JobClient(options)
   const locks = new LockClient(options)
   const ledger = connect<Simulated>(options.urls, options).part('ledger').submit
+
   const session = await locks.openSession()
   const lock = await session.acquire(name)
   await jobs.put(name, { handler: 'none' })
@@ -30,7 +31,7 @@ type Clients = Awaited<ReturnType<typeof openClients>>
 type Case = ((clients: Clients) => Promise<unknown>) | null
 
 type Cases<Client> = {
-  readonly [Name in keyof Client as Client[Name] extends (...given: never) => unknown
+  readonly [Name in keyof Client as Client[Name] extends (...args: never) => unknown
     ? Name & string
     : never]: Case
 }
@@ -38,7 +39,7 @@ type Cases<Client> = {
 const none = <Name extends string>(...names: Name[]) =>
   Object.fromEntries(names.map((name) => [name, null])) as Record<Name, null>
 
-// The compiler checks that these have all methods.
+// The compiler checks that every method is listed.
 const cases: {
   readonly [Name in 'store' | 'jobs' | 'locks' | 'session' | 'lock' | 'ledger']: Cases<Clients[Name]>
 } = {
@@ -117,10 +118,10 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
   )
   const clients = await scene.act(() => openClients({ ...scene.options, token: name }, name))
   await cluster.clock.advance(100)
+
   scene.loseResponses()
   const before = cluster.service(1).replica.status.appliedCommands
   const outcome = scene.attempt(() => command(clients))
-
   await cluster.until(
     `${name} is applied`,
     () => cluster.service(1).replica.status.appliedCommands > before,
@@ -133,7 +134,7 @@ async function loseAndReject(scene: Scene, name: string, command: NonNullable<Ca
 }
 
 for (const [client, methods] of Object.entries(cases)) {
-  test(`each command of ${client} is in doubt after a lost response and a rejected retry`, () =>
+  test(`every ${client} command has an unknown outcome after a lost response and a rejected retry`, () =>
     playScene({}, async (scene) => {
       for (const [method, command] of Object.entries<Case>(methods)) {
         const name = `${client}-${method}`.toLowerCase()

@@ -3,7 +3,7 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { playScene } from './scene.ts'
 
-test('a run leaves nothing in memory, so that one process can play thousands', async () => {
+test('a simulation leaks no memory, so that one process can run thousands', async () => {
   const runs: WeakRef<object>[] = []
   for (const webSocket of [true, false]) {
     await playScene({ webSocket }, async (scene) => {

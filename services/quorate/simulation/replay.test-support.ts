@@ -1,4 +1,4 @@
-// Plays the same short run for each seed, and counts the digest of its state as an event.
+// Runs the same short simulation for every seed, and records the state digest as an event.
 
 import { simulateService } from '@quorate/testkit/service'
 import { LockWorkload } from './lock-callers.ts'

@@ -1,4 +1,4 @@
-// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+// Needs its own process: a real timer from an earlier test must not fire on virtual time.
 
 import { test } from 'uvu'
 import { scenarios } from './scenarios.ts'

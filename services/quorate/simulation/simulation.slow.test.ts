@@ -1,4 +1,4 @@
-// Plays a few seeds. `npm run simulate:services` plays many.
+// Runs a few seeds. Use `npm run simulate:services` to run more.
 
 import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
@@ -6,12 +6,12 @@ import { equal, is, ok } from 'uvu/assert'
 
 const file = new URL('simulation.ts', import.meta.url)
 
-test('the clients of all services keep their promises under simulated faults', async () => {
+test('the clients of all services keep their guarantees under simulated faults', async () => {
   const { events } = await runSimulation(file, { seed: 1, seeds: 8 })
   ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
 })
 
-test('the workloads play each operation, unless operations.ts gives a reason', async () => {
+test('the workloads exercise every operation that operations.ts does not exempt', async () => {
   const { neverRan } = await runSimulation(new URL('complete.test-support.ts', import.meta.url))
   equal(
     neverRan?.filter((name) => name.startsWith('/')),
@@ -20,7 +20,7 @@ test('the workloads play each operation, unless operations.ts gives a reason', a
 })
 
 // Sessions have random ids, which decide the order of their rows and timers.
-test('a seed has the same entries and times, alone and after another seed', async () => {
+test('a seed produces the same entries and times whether it runs alone or after another seed', async () => {
   const replay = new URL('replay.test-support.ts', import.meta.url)
 
   const { events } = await runSimulation(replay, { seeds: 2 })

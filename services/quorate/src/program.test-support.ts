@@ -1,4 +1,4 @@
-// Runs the program in this process, with three nodes to talk to.
+// Runs the CLI in this process, against three in-process nodes.
 
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -23,7 +23,7 @@ export async function openNodes(options: Pick<DevOptions, 'optionsOf'> = {}): Pr
 
 export const urlsOf = (nodes: Nodes): string[] => [1, 2, 3].map((nodeid) => nodes.url(nodeid))
 
-/** A program that runs, and what it has printed so far. */
+/** A running CLI command and its output so far. */
 export interface Running {
   readonly out: readonly string[]
   readonly problems: readonly string[]
@@ -48,8 +48,10 @@ export function start(
   } = {},
 ): Running {
   const controller = new AbortController()
-  const [out, problems]: [string[], string[]] = [[], []]
+  const out: string[] = []
+  const problems: string[] = []
   const written: Buffer[] = []
+
   const write = async (data: string | Uint8Array): Promise<void> => {
     written.push(Buffer.from(data))
     const text = `${written.at(-1)}`
@@ -86,7 +88,7 @@ export async function finish(...args: string[]) {
   return { code: await code, out, problems }
 }
 
-/** Runs the program on a terminal of its own. */
+/** Runs the CLI in its own terminal. */
 export function openTerminal(args: string, main = fileURLToPath(new URL('main.ts', import.meta.url))) {
   const command = [process.execPath, ...process.execArgv, main, args].join(' ')
   return spawn('script', ['--quiet', '--command', command, '/dev/null'])

@@ -1,14 +1,14 @@
-// Runs the program of `npm start` as a process.
+// Runs the entry point of `npm start` as a child process.
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 
-const program = fileURLToPath(new URL('./main.ts', import.meta.url))
+const entryPoint = fileURLToPath(new URL('./main.ts', import.meta.url))
 
 export function start(...options: string[]): ChildProcessWithoutNullStreams {
-  return spawn(process.execPath, [...process.execArgv, program, ...options])
+  return spawn(process.execPath, [...process.execArgv, entryPoint, ...options])
 }
 
 export async function run(

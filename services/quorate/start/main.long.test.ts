@@ -10,7 +10,6 @@ import { tour } from './tour.ts'
 
 test('--json prints one object per step', async () => {
   const { stdout, code } = await run('--once', '--json')
-
   is(code, 0)
 
   const steps = stdout.trim().split('\n')
@@ -20,21 +19,21 @@ test('--json prints one object per step', async () => {
   )
 })
 
-test('Ctrl-C during the tour ends it with a message', async () => {
+test('Ctrl-C stops the tour with a message', async () => {
   const child = start('--once', '--json')
-  const said = text(child.stderr)
+  const stderr = text(child.stderr)
 
   await once(child.stdout, 'data')
   child.kill('SIGINT')
 
   equal(await once(child, 'exit'), [130, null])
-  match(await said, 'Interrupted before the end of the tour.')
+  match(await stderr, 'Interrupted before the end of the tour.')
 })
 
 test('the error for a port that is in use says what to do', async () => {
   const { port, other } = await occupyPort()
-  const { stderr, code } = await run('--port', `${port}`)
 
+  const { stderr, code } = await run('--port', `${port}`)
   other.close()
 
   is(code, 1)

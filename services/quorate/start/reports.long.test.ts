@@ -1,5 +1,4 @@
-// The nodes of a playground report the faults that a visitor causes, and nothing that the playground itself
-// does.
+// Playground nodes report the faults that a visitor causes, but raise no alarms about the playground itself.
 
 import type { Status } from '@quorate/client'
 import { actions, nodeids, openMemoryStage, Playground } from '@quorate/server/internal/playground'
@@ -52,9 +51,8 @@ const falseAlarm = /disk is slow|and its Corosync|Corosync runs there|systemctl/
 /** Checks the status of each running node, and its events, which are also the lines of its log. */
 async function checkReports(): Promise<void> {
   const reports = await playground.until('the nodes report', (all) => all)
-  for (const node of nodeids.filter((_, place) => reports[place] !== null)) {
+  for (const node of nodeids.filter((_, index) => reports[index] !== null)) {
     await using client = connect(node)
-
     const status = await client.status()
 
     not.match(JSON.stringify([status, await client.admin.query.timeline()]), falseAlarm)
@@ -73,9 +71,9 @@ for (const { title } of tour) {
 for (const action of actions) {
   test(`${action} raises no false alarm, and only a restart resets the uptime`, async () => {
     const readStart = async () => (await readStatus(3)).nodes[2]?.startedMs
-
     await playground.recover()
     const before = await readStart()
+
     await playground.act(action, 3)
     const process = await playground.until('node 3 is listed', (_, { nodes }) => nodes[2]?.process)
     await checkReports()
@@ -88,7 +86,7 @@ for (const action of actions) {
   })
 }
 
-test('doctor asks for no TLS between the nodes', async () => {
+test("doctor does not ask for TLS between the playground's nodes", async () => {
   await using client = connect(1)
   is((await checkPeers(await client.status(), client.nodes)).result, 'skipped')
 })

@@ -15,11 +15,11 @@ test('--once prints the tour as text and exits with 0', async () => {
   match(stdout, /settings: .*locks\.ttlMsMax.*\n.* on all three nodes\.\n\n$/)
 })
 
-test('unknown options, invalid ports, and --json without a tour are refused', async () => {
+test('unknown options, invalid ports, and --json without a tour are rejected', async () => {
   const unknown = await run('--fast')
-
   is(unknown.code, 2)
   match(unknown.stderr, /^.*--fast.*\nSee npm start -- --help\.\n$/)
+
   // The other nodes and the page use the next three ports.
   is((await run('--port', '65533')).code, 2)
   match((await run('--json')).stderr, '--json needs --once')

@@ -27,7 +27,7 @@ test.after.each(async ({ client, group }) => {
   await group.close()
 })
 
-const codeOf = (call: Promise<unknown>): Promise<unknown> =>
+const errorCode = (call: Promise<unknown>): Promise<unknown> =>
   call.then(
     () => null,
     (error) => error instanceof ServiceError && error.code,
@@ -40,7 +40,7 @@ async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 }
 
 /** Returns the changes up to the next `current`, as lines. */
-async function readNews(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
+async function readChanges(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
   const lines: string[] = []
   for (;;) {
     const change: KeyChange = (await watch.next()).value
@@ -63,36 +63,42 @@ test('a key is put, read, listed and deleted', async ({ client }) => {
 test('a stale read succeeds on a node without a majority', async ({ client, group, visitor }) => {
   await client.put('a', 'old')
   await client.get('a')
-  await using alone = new StoreClient({ urls: [group.url(1)], responseTimeoutMs: 60_000, deadlineMs: 60_000 })
+  await using isolated = new StoreClient({
+    urls: [group.url(1)],
+    responseTimeoutMs: 60_000,
+    deadlineMs: 60_000,
+  })
+
   group.network.partition([[1], [2, 3]])
   await visitor.untilUnhealthy(1)
   await visitor.untilHealthy([2, 3])
   await visitor.ask(2, 'PUT /keys/a', { value: 'new' })
-  const linearizable = alone.get('a')
-  is((await alone.get('a', { stale: true }))?.value, 'old')
+
+  const linearizable = isolated.get('a')
+  is((await isolated.get('a', { stale: true }))?.value, 'old')
 
   group.network.heal()
   is((await linearizable)?.value, 'new')
 })
 
-test('a change is refused if its condition does not hold', async ({ client }) => {
+test('a change is rejected if its condition does not hold', async ({ client }) => {
   const revision = await client.put('a', 'x', { condition: 'absent' })
 
-  is(await codeOf(client.put('a', 'y', { condition: 'absent' })), 'revision-mismatch')
-  is(await codeOf(client.put('b', 'y', { condition: 'present' })), 'revision-mismatch')
+  is(await errorCode(client.put('a', 'y', { condition: 'absent' })), 'revision-mismatch')
+  is(await errorCode(client.put('b', 'y', { condition: 'present' })), 'revision-mismatch')
 
   await client.put('a', 'y', { condition: revision })
-  is(await codeOf(client.delete('a', { condition: revision })), 'revision-mismatch')
+  is(await errorCode(client.delete('a', { condition: revision })), 'revision-mismatch')
 })
 
-test('all pages of a list show one revision, and keys that are not UTF-8 stay apart', async ({ client }) => {
+test('all pages of a listing share one revision, and non-UTF-8 keys stay distinct', async ({ client }) => {
   const names = ['/g==', '/w==']
   const large = 'x'.repeat(300_000)
-
   await client.putAll([
     ...['a', 'b'].map((key) => ({ key, value: large })),
     ...names.map((keyBase64) => ({ key: '?', keyBase64, value: large })),
   ])
+
   const list = client.list()
   await list.next()
   await client.put('c', 'later')
@@ -105,20 +111,20 @@ test('all pages of a list show one revision, and keys that are not UTF-8 stay ap
   await overtaken.next()
   await client.delete('c')
   equal(
-    [await client.compact(), await client.compact(), await codeOf(collect(overtaken))],
+    [await client.compact(), await client.compact(), await errorCode(collect(overtaken))],
     [4, 4, 'compacted'],
   )
 })
 
-test('the history of a key has each change, over several pages, until it is compacted', async ({
+test("a key's history lists every change, across several pages, until it is compacted", async ({
   client,
 }) => {
   const bytes = Uint8Array.of(0xff, 0)
   const large = 'x'.repeat(600_000)
-
   for (const value of [large, large, bytes]) await client.put('a/b', value)
   await client.delete('a/b')
   await client.put('a/b', '')
+
   const changes = await collect(client.history('a/b'))
   equal(
     changes.map(({ revision, value, encoding, created }) => [
@@ -140,14 +146,16 @@ test('the history of a key has each change, over several pages, until it is comp
   is((await collect(client.history('a/b'))).length, 3)
 })
 
-test('a prefix with more keys than one request may change is deleted in parts', async ({ client, group }) => {
+test('a prefix with more keys than one request may change is deleted in batches', async ({
+  client,
+  group,
+}) => {
   const contents = ['a', 'a/1', 'a/2', 'a/3', 'a0'].map((key) => ({ key, value: '' }))
-
   await client.putAll(contents)
   await group.node(1).replica.submit.$settings({ keysPerRequestMax: 2 })
 
-  is(await codeOf(client.putAll(contents)), 'too-large')
-  is(await codeOf(client.deletePrefix('')), 'bad-request')
+  is(await errorCode(client.putAll(contents)), 'too-large')
+  is(await errorCode(client.deletePrefix('')), 'bad-request')
   is(await client.deletePrefix('a/'), 3)
   equal([(await collect(client.list())).map(({ key }) => key), await client.put('b', '')], [['a', 'a0'], 5])
 })
@@ -157,14 +165,14 @@ test('a watch starts over after a compaction, and reports what was deleted meanw
   group,
 }) => {
   const watch = client.watch('a/')
-
   for (const key of ['a/1', 'a/2']) await client.put(key, 'x')
-  await readNews(watch)
+  await readChanges(watch)
+
   await group.crash(1)
   await client.delete('a/1')
   await client.compact(await client.put('b', 'x'))
 
-  equal(await readNews(watch), ['3 a/2 x', '5 a/1 deleted'])
+  equal(await readChanges(watch), ['3 a/2 x', '5 a/1 deleted'])
 
   await watch.return(undefined)
 })
@@ -177,25 +185,26 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
     '{"prefix":"","after":1}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
     '{"prefix":"","after":2}': last,
   }
-  await using site = createStandIn(async (request, response) => {
+  await using server = createStandIn(async (request, response) => {
     const stream = streams[await text(request)]
     response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
     response.end(stream ?? '{"result":{"revision":1,"items":[],"cursor":null}}')
   }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  await using client = new StoreClient({
+    urls: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`],
+  })
 
-  await once(site, 'listening')
-  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
-
-  equal(await readNews(client.watch('')), ['2 a x', '3 b x', '3 c x'])
+  equal(await readChanges(client.watch('')), ['2 a x', '3 b x', '3 c x'])
 })
 
-test('a call fails with `unavailable` if no node answers', async ({ group }) => {
+test('a call fails with `unavailable` if no node responds', async ({ group }) => {
   const urls = [group.url(1)]
 
   await group.close()
   await using client = new StoreClient({ urls, deadlineMs: 0 })
 
-  is(await codeOf(client.put('a', 'x')), 'unavailable')
+  is(await errorCode(client.put('a', 'x')), 'unavailable')
 })
 
 for (const [status, result] of [
@@ -204,18 +213,17 @@ for (const [status, result] of [
   [409, '{"error":"Conflict"}'],
   [409, '<html>'],
 ] as const) {
-  test(`the answer ${status} ${result} does not come from the service, and is an error`, async () => {
-    await using site = createServer((_, response) => response.writeHead(status).end(result)).listen(
+  test(`a ${status} ${result} response that does not come from the service is an error`, async () => {
+    await using server = createServer((_, response) => response.writeHead(status).end(result)).listen(
       0,
       '127.0.0.1',
     )
-
-    await once(site, 'listening')
+    await once(server, 'listening')
     await using client = new StoreClient({
-      urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`],
+      urls: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`],
     })
 
-    is(await codeOf(client.get('a')), 'unexpected-response')
+    is(await errorCode(client.get('a')), 'unexpected-response')
   })
 }
 

@@ -1,4 +1,4 @@
-// A short request can concern long values and many rows. The limits count these, and not only the request.
+// A short request can touch large values and many rows, so the limits count that work as well as its size.
 
 import { type Context, Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
@@ -21,12 +21,12 @@ const all = { from: '' }
 const isTooLarge = (error: unknown): boolean => error instanceof Rejection && error.code === 'too-large'
 
 const puts = (count: number, value: Uint8Array | 'keep', key?: string): TransactionStep[] =>
-  Array.from({ length: count }, (_, place) => ({ type: 'put', key: key ?? `${place}`, value, lease: null }))
+  Array.from({ length: count }, (_, index) => ({ type: 'put', key: key ?? `${index}`, value, lease: null }))
 
 class Stage extends MachineStage<typeof store> {
   constructor(...transactions: readonly TransactionStep[][]) {
     super(store)
-    for (const each of transactions) this.write(each)
+    for (const steps of transactions) this.write(steps)
   }
 
   write(success: readonly TransactionStep[], comparisons: readonly Comparison[] = []) {
@@ -46,18 +46,16 @@ class Stage extends MachineStage<typeof store> {
 
 const withLongValues = (): Stage => new Stage(...puts(20, mebibyte).map((put) => [put]))
 
-test('the values that puts keep are counted before any is copied', () => {
+test('the size of kept values is checked before any of them is copied', () => {
   const stage = withLongValues()
-
   const failing: TransactionStep[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
 
   throws(() => stage.write([...puts(9, 'keep'), ...failing]), isTooLarge)
   ok(stage.write(puts(8, 'keep')).succeeded)
 })
 
-test('a comparison of values counts once for each key of its range', () => {
+test('a value comparison is charged once for each key in its range', () => {
   const stage = withLongValues()
-
   const compare = (range: Comparison['range']) =>
     stage.write([], [{ range, field: 'value', is: '=', than: mebibyte }])
 
@@ -65,20 +63,20 @@ test('a comparison of values counts once for each key of its range', () => {
   ok(compare(oneKey('1')).succeeded)
 })
 
-test('a compaction drops long values in several log entries', () => {
+test('a compaction drops large values over several log entries', () => {
   const state = { ...initialState(), settings: defaultSettings }
   const ctx = { timeOfDay: 0, schedule() {} } as unknown as Context
-
   for (let count = 0; count < 21; count++) new Revision(state, ctx, null).put('a', mebibyte, null)
 
-  const left = [1, 2, 3].map(() => {
+  const remaining = [1, 2, 3].map(() => {
     sweep(state, state.revision, ctx)
     return state.changes.size
   })
-  equal(left, [13, 5, 1])
+
+  equal(remaining, [13, 5, 1])
 })
 
-test('a watch finds the previous value of a key only once, however often a transaction has put it', () => {
+test("a watch looks up a key's previous value only once, however often a transaction put it", () => {
   const { state } = new Stage(puts(1, Buffer.from('old')), puts(1_000, Buffer.from('new'), '0'))
   let lookups = 0
   const changes = {
@@ -92,16 +90,16 @@ test('a watch finds the previous value of a key only once, however often a trans
   const replica = { state: { ...state, changes }, subscribe() {} }
   const watches = new Watches({ replica, waits: { track: () => ({ wait: null }) } } as never)
 
-  const news = watches.open({ ranges: [all], from: 3, withPrevious: true, wake() {} }).next()
+  const update = watches.open({ ranges: [all], from: 3, withPrevious: true, wake() {} }).next()
 
   equal(
-    news?.type === 'events' && news.events.map(({ before }) => `${before?.value}`),
+    update?.type === 'events' && update.events.map(({ before }) => `${before?.value}`),
     Array(1_000).fill('old'),
   )
   is(lookups, 1)
 })
 
-test('the ranges of one request share a limit for the rows that they read, even if they return none', () => {
+test('the ranges in a request share a limit on rows read, even if they return no rows', () => {
   const short = Buffer.from('x')
   const stage = new Stage(puts(400, short), puts(1_000, short, 'often'))
   const none = [1, 1] as const
@@ -120,7 +118,7 @@ test('the ranges of one request share a limit for the rows that they read, even 
   stage.read(4_000, { range: all, limit: 1 })
 })
 
-test('a sort by values counts their bytes', () => {
+test('sorting by value is charged for the size of the values', () => {
   const stage = withLongValues()
   const query = { range: all, sortBy: 'value', only: 'keys' } as const
 

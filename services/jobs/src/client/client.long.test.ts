@@ -1,4 +1,4 @@
-// The client and the HTTP interface of the jobs, on three nodes in this process.
+// Tests the job client and the HTTP API against three in-process nodes.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -28,13 +28,13 @@ test.after(async ({ client, stranger, group }) => {
 
 const yearly = { cron: '0 0 1 1 *', command: 'true' }
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = []
   for await (const item of items) found.push(item)
   return found
 }
 
-async function codeOf(request: Promise<unknown>): Promise<string> {
+async function errorCode(request: Promise<unknown>): Promise<string> {
   return request.then(
     () => 'none',
     ({ code }) => code,
@@ -57,14 +57,13 @@ function openFeed(replica: JobsReplica, run: Run) {
 
 test('a job is created, replaced, paused and deleted', async ({ client }) => {
   const first = await client.put('backup', yearly)
-
   equal(first, { revision: first.revision, created: true, changed: true })
   equal(await client.put('backup', yearly), { revision: first.revision, created: false, changed: false })
 
   const condition = first.revision
   const { revision } = await client.put('backup', { ...yearly, description: 'All' }, { condition })
-  is(await codeOf(client.put('backup', yearly, { condition })), 'revision-mismatch')
-  is(await codeOf(client.put('backup', yearly, { condition: 'absent' })), 'revision-mismatch')
+  is(await errorCode(client.put('backup', yearly, { condition })), 'revision-mismatch')
+  is(await errorCode(client.put('backup', yearly, { condition: 'absent' })), 'revision-mismatch')
 
   const job = await client.get('backup')
   equal([job?.revision, job?.by, job?.spec], [revision, 'ann', { ...yearly, description: 'All' }])
@@ -83,25 +82,27 @@ test('a job is created, replaced, paused and deleted', async ({ client }) => {
   equal([late.code, late.message], ['revision-mismatch', "The job 'backup' does not exist"])
 })
 
-test('a contradictory job is refused, and the error says why', async ({ client }) => {
+test('a job with conflicting schedules is rejected, and the error says why', async ({ client }) => {
   const error = await client
     .put('bad', { every: '1h', at: '2030-01-01T00:00:00Z', command: 'x' })
-    .catch((e) => e)
+    .catch((thrown) => thrown)
+
   is(error.code, 'bad-request')
   match(error.message, "a job can have only one of 'cron', 'every', 'at' and 'after' (got every, at)")
 })
 
-test('an input that is nested too deeply, and a command with a NUL, are refused', async ({ client }) => {
+test('a deeply nested input and a command that contains NUL are rejected', async ({ client }) => {
   for (const levels of [100, 500, 2_000]) {
     const input = JSON.parse(`${'['.repeat(levels)}${']'.repeat(levels)}`)
-    is(await codeOf(client.put('bad', { handler: 'x', input })), 'bad-request', `${levels} levels`)
+    is(await errorCode(client.put('bad', { handler: 'x', input })), 'bad-request', `${levels} levels`)
   }
+
   for (const spec of [
     { command: 'rm a\0b' },
     { command: 'x', directory: '/\0' },
     { command: 'x', env: { A: '\0' } },
   ]) {
-    is(await codeOf(client.put('bad', spec)), 'bad-request')
+    is(await errorCode(client.put('bad', spec)), 'bad-request')
   }
 })
 
@@ -109,7 +110,7 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
   await client.put('json', { handler: 'x', input: { at: new Date(0), no: undefined }, cron: undefined })
   const spec = { handler: 'x', input: { at: '1970-01-01T00:00:00.000Z' } }
   equal([(await client.get('json'))?.spec, (await client.put('json', spec)).changed], [spec, false])
-  is(await codeOf(client.put('json', { handler: 'x', input: [Number.NaN] })), 'bad-request')
+  is(await errorCode(client.put('json', { handler: 'x', input: [Number.NaN] })), 'bad-request')
 
   const put = (input: unknown) =>
     group.node(1).app.inject({
@@ -136,7 +137,7 @@ test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
 
 test('each kind of name has the same rules wherever it occurs', async ({ client, group }) => {
   for (const lock of ['', 'a\0b', '__proto__', '\ud800', 'x'.repeat(513)]) {
-    is(await codeOf(client.put('named', { handler: 'x', lock })), 'bad-request', lock)
+    is(await errorCode(client.put('named', { handler: 'x', lock })), 'bad-request', lock)
   }
 
   for (const name of ['', '..', '__proto__', 'a b', 'x'.repeat(101)]) {
@@ -146,7 +147,7 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
       client.put('named', { handler: 'x', after: name }),
       client.work({ [name]: () => {} }),
       group.node(1).replica.submit.put({ name, spec: yearly, condition: 'any', by: 'ann' }),
-    ].map(codeOf)
+    ].map(errorCode)
     equal(await Promise.all(codes), [...Array(4).fill('bad-request'), 'invalid'], name)
   }
 
@@ -154,25 +155,24 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
   await client.delete('named')
 })
 
-test('the next time of a job is known as soon as the job is stored', async ({ client, group }) => {
+test("a job's next run time is known as soon as the job is stored", async ({ client, group }) => {
   const { replica, service } = group.node(1)
   const next: (number | null)[] = []
-  const end = replica.changes(
+  const unsubscribe = replica.changes(
     ({ jobs }) => jobs,
     ({ after }) => next.push(toJobInfo(service, after as Job).nextMs),
   )
 
   await client.put('new', yearly)
-  end()
+  unsubscribe()
 
   match(next.map((timeMs) => new Date(timeMs ?? 0).toISOString()).join(), /^20\d\d-01-01T00:00:00.000Z$/)
 
   await client.delete('new')
 })
 
-test('a job is listed with the next times at which the group starts it', async ({ client }) => {
+test('a job is listed with its upcoming run times', async ({ client }) => {
   await client.put('leap', { cron: '0 0 29 2 *', command: 'x' })
-
   await client.put('hourly', {
     every: '1h',
     command: 'x',
@@ -197,11 +197,11 @@ test('a job is listed with the next times at which the group starts it', async (
   is((await client.schedule({ untilMs: 1e13, limit: 5 })).next.length, 5)
 })
 
-test('the schedule lists the next times in order, without those of paused jobs', async ({ client }) => {
+test('the schedule lists upcoming runs in order and omits paused jobs', async ({ client }) => {
   const jobs = { 'next/a': '5m', 'next/b': '15m', 'next/c': '20m', 'next/d': '40m' }
-
   for (const [name, every] of Object.entries(jobs)) await client.put(name, { every, command: 'true' })
   for (const name of ['next/a', 'next/c']) await client.pause(name)
+
   const untilMs = Date.now() + 50 * 60_000
   const names = async (limit: number): Promise<string[]> =>
     (await client.schedule({ untilMs, limit })).next.map(({ job }) => job)
@@ -216,15 +216,15 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   for (const name of ['list/a', 'list/b', 'list/c']) {
     await client.put(name, { command: `echo ${name.toUpperCase()}` })
   }
-
   await client.pause('list/b')
+
   const names = async (input: object): Promise<string[]> => {
     const { items, cursor } = await query(group, 'list', input)
     return [...items.map(({ name }: { name: string }) => name), cursor]
   }
 
   equal(
-    (await all(client.list('list/'))).map(({ name }) => name),
+    (await collect(client.list('list/'))).map(({ name }) => name),
     ['list/a', 'list/b', 'list/c'],
   )
   equal(await names({ prefix: 'list/', limit: 2 }), ['list/a', 'list/b', 'list/b'])
@@ -234,20 +234,21 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   equal(await names({ prefix: 'list/', state: 'failed' }), [null])
 })
 
-test('a run is started by hand, followed live, and found by its output', async ({ client }) => {
+test('a run can be started manually, followed live and found by its output', async ({ client }) => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'))
-  const go = join(folder, 'go')
-  const command = `echo Hello; until [ -e ${go} ]; do sleep 0.1; done; echo Good bye`
+  const gateFile = join(folder, 'go')
+  const command = `echo Hello; until [ -e ${gateFile} ]; do sleep 0.1; done; echo Good bye`
 
   await client.put('greet', { command })
   const [run = 0] = await client.run('greet')
+
   const received: RunEvent[] = []
   for await (const event of client.follow(run)) {
     received.push(event)
-    writeFileSync(go, '')
+    writeFileSync(gateFile, '')
   }
-
   rmSync(folder, { recursive: true })
+
   const output = received.flatMap((event) => (event.type === 'output' ? event.text : []))
   equal(output.join(''), 'Hello\nGood bye\n')
 
@@ -258,18 +259,18 @@ test('a run is started by hand, followed live, and found by its output', async (
   equal([info, attempts?.length], [(last as { run: RunInfo }).run, 1])
   is(await client.output(run), 'Hello\nGood bye\n')
 
-  const found = async (text: string) => (await all(client.runs({ text }))).map(({ id }) => id)
-  equal([await found('good BYE'), await found('not printed')], [[run], []])
+  const search = async (text: string) => (await collect(client.runs({ text }))).map(({ id }) => id)
+  equal([await search('good BYE'), await search('not printed')], [[run], []])
   equal((await client.get('greet'))?.recent, [{ id: run, status: 'succeeded' }])
   is((await client.schedule()).past[0]?.id, run)
 
   await client.delete('greet')
   is(await client.getRun(run), null)
-  is(await codeOf(all(client.follow(run))), 'not-found')
+  is(await errorCode(collect(client.follow(run))), 'not-found')
 })
 
 test('the metrics count jobs, and runs by their result', async ({ client, group }) => {
-  const value = async (metric: string): Promise<number> => {
+  const readMetric = async (metric: string): Promise<number> => {
     const { body } = await group.node(1).app.inject({ url: '/metrics' })
     return Number(
       body
@@ -280,24 +281,24 @@ test('the metrics count jobs, and runs by their result', async ({ client, group 
   }
 
   const failed = 'quorate_jobs_runs_total{status="failed"}'
-  const before = await value(failed)
+  const before = await readMetric(failed)
 
   await client.put('measured', { command: 'exit 1' })
-  for (const run of await client.run('measured')) await all(client.follow(run))
-  await waitUntil(async () => (await value(failed)) !== before)
+  for (const run of await client.run('measured')) await collect(client.follow(run))
+  await waitUntil(async () => (await readMetric(failed)) !== before)
 
-  is(await value(failed), before + 1)
-  is(await value('quorate_jobs_runs_total{status="lost"}'), 0)
-  is(await value('quorate_jobs_defined'), (await all(client.list())).length)
-  is(await value('quorate_jobs_overdue'), 0)
+  is(await readMetric(failed), before + 1)
+  is(await readMetric('quorate_jobs_runs_total{status="lost"}'), 0)
+  is(await readMetric('quorate_jobs_defined'), (await collect(client.list())).length)
+  is(await readMetric('quorate_jobs_overdue'), 0)
 })
 
-test('only clients that prove their identity can add a job with a command or an HTTP request', async ({
+test('only authenticated clients can add a job with a command or an HTTP request', async ({
   client,
   stranger,
 }) => {
   for (const spec of [{ command: 'id' }, { request: { url: 'http://127.0.0.1:1' } }]) {
-    const error = await stranger.put('theirs', spec).catch((each) => each)
+    const error = await stranger.put('theirs', spec).catch((thrown) => thrown)
     is(error.code, 'identity-needed')
     match(error.message, 'quorate serve --dev')
   }
@@ -308,7 +309,7 @@ test('only clients that prove their identity can add a job with a command or an 
   is((await stranger.run('ours')).length, 1)
 })
 
-test('an application finds a node that permits handlers, and performs jobs until it stops', async ({
+test('an application finds a node that permits handlers, and runs jobs until it stops', async ({
   client,
 }) => {
   const stop = new AbortController()
@@ -335,12 +336,12 @@ test('an application finds a node that permits handlers, and performs jobs until
   const runOnce = async (
     name: string,
     input?: unknown,
-    begun?: (run: number) => unknown,
+    onStart?: (run: number) => unknown,
   ): Promise<RunInfo> => {
     await client.put(name, { handler: name, input })
     const [run = 0] = await client.run(name)
-    await begun?.(run)
-    const last = (await all(client.follow(run))).at(-1)
+    await onStart?.(run)
+    const last = (await collect(client.follow(run))).at(-1)
     return (last as { run: RunInfo }).run
   }
 
@@ -371,7 +372,7 @@ test('if a handler logs more than is kept, the output of its run says how much w
 
   await client.put('talk', { handler: 'talk' })
   const [run = 0] = await client.run('talk')
-  const parts = (await all(client.follow(run))).filter((event) => event.type === 'output')
+  const parts = (await collect(client.follow(run))).filter((event) => event.type === 'output')
 
   is(
     parts.reduce((sum, { missed, text }) => sum + missed + text.length, 0),
@@ -383,8 +384,8 @@ test('if a handler logs more than is kept, the output of its run says how much w
   await working
 })
 
-test('a node at its limit of handlers refuses new ones, and accepts known ones', async ({ group }) => {
-  const open = async (prefix: string): Promise<[status: number, end: () => void]> => {
+test('a node at its handler limit rejects new handlers but accepts known ones', async ({ group }) => {
+  const open = async (prefix: string): Promise<[status: number, close: () => void]> => {
     const handlers = Array.from({ length: 100 }, (_, number) => `${prefix}${number}`)
     const stop = new AbortController()
     const { status } = await fetch(`${group.url(1)}/watches/jobs/attempts`, {
@@ -397,15 +398,14 @@ test('a node at its limit of handlers refuses new ones, and accepts known ones',
     return [status, () => stop.abort()]
   }
 
-  const [first, end] = await open('a')
+  const [first, closeFirst] = await open('a')
   const [second] = await open('b')
-
-  const [again, endAgain] = await open('a')
+  const [again, closeAgain] = await open('a')
 
   equal([first, second, again], [200, 503, 200])
 
-  end()
-  endAgain()
+  closeFirst()
+  closeAgain()
 })
 
 test('a job whose stored definition is invalid can be listed and deleted', async ({ client, group }) => {
@@ -413,19 +413,16 @@ test('a job whose stored definition is invalid can be listed and deleted', async
 
   await group.node(1).replica.submit.put({ name: 'forged', spec, condition: 'any', by: 'ann' })
 
-  match(`${(await all(client.list('forged')))[0]?.spec.description}`, 'not valid')
+  match(`${(await collect(client.list('forged')))[0]?.spec.description}`, 'not valid')
   is(await client.delete('forged'), true)
 })
 
-test('runs are listed by pages, the newest first, and a waiting one can be stopped', async ({
-  client,
-  group,
-}) => {
+test('runs are paginated newest first, and a waiting run can be stopped', async ({ client, group }) => {
   await client.put('many', { command: 'x', overlap: 'allow' })
   const ids: number[] = []
   for (let count = 0; count < 3; count++) ids.unshift(...(await client.run('many')))
   equal(
-    (await all(client.runs({ job: 'many' }))).map(({ id }) => id),
+    (await collect(client.runs({ job: 'many' }))).map(({ id }) => id),
     ids,
   )
 
@@ -434,7 +431,7 @@ test('runs are listed by pages, the newest first, and a waiting one can be stopp
     is((await query(group, 'runs', { ...filter, limit: 1, cursor })).items[0].id, ids[1])
   }
 
-  is(await codeOf(client.stop(1_000_000)), 'not-found')
+  is(await errorCode(client.stop(1_000_000)), 'not-found')
 
   await client.stop(ids[0] as number)
 })
@@ -500,8 +497,10 @@ test('the event `end` has the result of a run even if its record was deleted mea
   await client.put('one-kept', { command: 'true', keepRuns: 1 })
   const { replica } = group.node(1)
   const find = (id: number) => replica.read(({ runs }) => runs.get(runKey(id)))
+
   const [id = 0] = await client.run('one-kept')
   const feed = openFeed(replica, (await find(id)) as Run)
+
   await waitUntil(async () => (await find(id))?.endedMs !== null)
   await client.run('one-kept')
   await waitUntil(async () => (await find(id)) === undefined)
@@ -517,16 +516,14 @@ test('a missed run appears only in schedules that include its due time', async (
   await waitUntil(async () => (await status()) !== undefined)
   is(await status(), 'missed')
 
-  const has = async (fromMs?: number) =>
+  const isListed = async (fromMs?: number) =>
     (await client.schedule({ fromMs })).past.some(({ job }) => job === 'late')
-  equal([await has(), await has(Date.parse('2019-12-31T00:00:00Z'))], [false, true])
+  equal([await isListed(), await isListed(Date.parse('2019-12-31T00:00:00Z'))], [false, true])
 })
 
 test('`changes` yields the names of changed jobs', async ({ client }) => {
   const stop = new AbortController()
-
   const changes = client.changes({ signal: stop.signal })
-
   equal((await changes.next()).value, [])
 
   await client.put('watched', yearly)
@@ -536,14 +533,12 @@ test('`changes` yields the names of changed jobs', async ({ client }) => {
   stop.abort()
 })
 
-test('when a node gets other labels, `changes` reports that any job may have changed', async ({
+test("when a node's labels change, `changes` reports that any job may have changed", async ({
   client,
   group,
 }) => {
   const stop = new AbortController()
-
   const changes = client.changes({ signal: stop.signal })
-
   equal((await changes.next()).value, [])
 
   const { replica } = group.node(1)

@@ -9,16 +9,15 @@ import { codeOf, Jobs } from './stage.test-support.ts'
 const test = suite('attempts')
 
 /** Returns a group in which run 1 of the job `a` waits for a node. */
-function started(spec: JobSpec = {}): Jobs {
+function withWaitingRun(spec: JobSpec = {}): Jobs {
   const jobs = new Jobs()
   jobs.put('a', spec)
   jobs.run('a')
   return jobs
 }
 
-test('a run says which node runs it, with which fencing token, and how it has ended', () => {
-  const jobs = started()
-
+test('a run records its node, its fencing token and its outcome', () => {
+  const jobs = withWaitingRun()
   is(jobs.get(1).status, 'waiting')
 
   jobs.begin(1, 2)
@@ -35,7 +34,7 @@ test('a run says which node runs it, with which fencing token, and how it has en
 })
 
 test('a failed run has no retries by default', () => {
-  const jobs = started()
+  const jobs = withWaitingRun()
 
   jobs.fail(1)
 
@@ -43,8 +42,8 @@ test('a failed run has no retries by default', () => {
   equal(jobs.attempted, [])
 })
 
-test('the time before a retry doubles, up to an hour', () => {
-  const jobs = started({ retries: 4, retryAfter: '15m' })
+test('the retry delay doubles, up to an hour', () => {
+  const jobs = withWaitingRun({ retries: 4, retryAfter: '15m' })
   const waits: number[] = []
 
   for (let attempt = 1; attempt <= 4; attempt++) {
@@ -60,7 +59,7 @@ test('the time before a retry doubles, up to an hour', () => {
 })
 
 test('a retry can succeed', () => {
-  const jobs = started({ retries: 1 })
+  const jobs = withWaitingRun({ retries: 1 })
 
   jobs.fail(1)
   jobs.pass('10s')
@@ -70,7 +69,7 @@ test('a retry can succeed', () => {
 })
 
 test('each attempt has a higher fencing token', () => {
-  const jobs = started({ retries: 1 })
+  const jobs = withWaitingRun({ retries: 1 })
 
   jobs.begin(1)
   const { token } = jobs.get(1)
@@ -81,8 +80,8 @@ test('each attempt has a higher fencing token', () => {
   is(jobs.get(1).token > token, true)
 })
 
-test('if its node is lost, a run begins again at once, and still has all its retries', () => {
-  const jobs = started({ retries: 1 })
+test('a run whose node is lost restarts immediately and keeps all its retries', () => {
+  const jobs = withWaitingRun({ retries: 1 })
 
   jobs.begin(1)
   jobs.lose(1)
@@ -95,7 +94,7 @@ test('if its node is lost, a run begins again at once, and still has all its ret
 })
 
 test('with `whenLost: fail`, a run is lost with its node, even if it has retries', () => {
-  const jobs = started({ whenLost: 'fail', retries: 5 })
+  const jobs = withWaitingRun({ whenLost: 'fail', retries: 5 })
 
   jobs.lose(1)
   jobs.pass('1s')
@@ -106,8 +105,8 @@ test('with `whenLost: fail`, a run is lost with its node, even if it has retries
   is(jobs.get(1).status, 'lost')
 })
 
-test('a run is given up after it has lost five nodes', () => {
-  const jobs = started()
+test('a run is abandoned after it loses five nodes', () => {
+  const jobs = withWaitingRun()
 
   for (let node = 1; node <= 5; node++) {
     jobs.begin(1)
@@ -117,8 +116,8 @@ test('a run is given up after it has lost five nodes', () => {
   equal([jobs.get(1).status, jobs.get(1).attempt], ['lost', 5])
 })
 
-test('a run that has not begun survives any number of lost nodes', () => {
-  const jobs = started()
+test('a run that has not started survives any number of lost nodes', () => {
+  const jobs = withWaitingRun()
 
   for (let node = 1; node <= 10; node++) {
     jobs.lose(1)
@@ -128,8 +127,8 @@ test('a run that has not begun survives any number of lost nodes', () => {
   is(jobs.begin(1), true)
 })
 
-test('if a node is lost before it begins a run, the run gets no extra time to begin', () => {
-  const jobs = started({ missedFor: '1h' })
+test("losing a node before a run starts does not extend the run's start deadline", () => {
+  const jobs = withWaitingRun({ missedFor: '1h' })
 
   for (const wait of ['30m', '29m']) {
     jobs.pass(wait)
@@ -144,7 +143,7 @@ test('if a node is lost before it begins a run, the run gets no extra time to be
 })
 
 test('if a job is changed, a run that waits for a node uses the new definition', () => {
-  const jobs = started({ tag: 'typo' })
+  const jobs = withWaitingRun({ tag: 'typo' })
 
   jobs.put('a', { tag: 'db' })
   jobs.pass('0s')
@@ -156,12 +155,11 @@ test('if a job is changed, a run that waits for a node uses the new definition',
   equal([jobs.get(1).status, jobs.attempted], ['stopped', []])
 })
 
-test('a run waits for a busy lock until its first deadline, however often it tries', () => {
-  const jobs = started({ lock: 'a', missedFor: '1h' })
+test('a run waits for a busy lock until its original deadline, however often it tries', () => {
+  const jobs = withWaitingRun({ lock: 'a', missedFor: '1h' })
 
   for (const outcome of [{ status: 'lost' }, { status: 'done', result: null }] as const) {
     jobs.end(1, { ok: false, awaitsLockOn: 2 })
-
     is(jobs.get(1).message, "Waits for the lock 'a'")
 
     jobs.pass('25m')
@@ -176,7 +174,7 @@ test('a run waits for a busy lock until its first deadline, however often it tri
 })
 
 test('if a job is changed while its run waits for a lock, the run starts over', () => {
-  const jobs = started({ lock: 'a' })
+  const jobs = withWaitingRun({ lock: 'a' })
 
   jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { lock: 'b' })
@@ -190,8 +188,8 @@ test('if a job is changed while its run waits for a lock, the run starts over', 
   is(jobs.get(1).status, 'succeeded')
 })
 
-test('a new schedule or description of a job does not restart a run that waits for a node', () => {
-  const jobs = started()
+test("changing a job's schedule or description does not restart a run that waits for a node", () => {
+  const jobs = withWaitingRun()
 
   jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { description: 'Backup', every: '1h', retries: 3, keepRuns: 5 })
@@ -199,8 +197,8 @@ test('a new schedule or description of a job does not restart a run that waits f
   equal([jobs.get(1).stopAs, jobs.begin(1)], [null, true])
 })
 
-test('changes of a job do not count as lost nodes of its run', () => {
-  const jobs = started()
+test('changing a job does not count as a lost node for its run', () => {
+  const jobs = withWaitingRun()
 
   for (const tag of ['1', '2', '3', '4', '5']) {
     jobs.put('a', { tag })
@@ -213,8 +211,8 @@ test('changes of a job do not count as lost nodes of its run', () => {
   is(jobs.get(1).status, 'waiting')
 })
 
-test('if a node is lost before it begins a run, and no other begins it in time, the run is missed', () => {
-  const jobs = started()
+test('a run is missed if its node is lost before the start and no other node takes over in time', () => {
+  const jobs = withWaitingRun()
 
   jobs.lose(1)
   jobs.pass('1d 1s')
@@ -223,7 +221,7 @@ test('if a node is lost before it begins a run, and no other begins it in time, 
 })
 
 test('if a job is changed, the next attempt of its run uses the new definition', () => {
-  const jobs = started({ retries: 1 })
+  const jobs = withWaitingRun({ retries: 1 })
 
   jobs.fail(1)
   jobs.put('a', { retries: 0 })
@@ -234,8 +232,8 @@ test('if a job is changed, the next attempt of its run uses the new definition',
   is(jobs.get(1).attempt, 2)
 })
 
-test('a run that no node can begin in time is missed, and does not begin later', () => {
-  const jobs = started({ missedFor: '1h' })
+test('a run that no node can start in time is missed and never starts', () => {
+  const jobs = withWaitingRun({ missedFor: '1h' })
 
   jobs.pass('1h')
 
@@ -243,8 +241,8 @@ test('a run that no node can begin in time is missed, and does not begin later',
   equal(jobs.attempted, [])
 })
 
-test('`missedFor` does not limit a run that has begun', () => {
-  const jobs = started({ missedFor: '1h' })
+test('`missedFor` does not apply to a run that has started', () => {
+  const jobs = withWaitingRun({ missedFor: '1h' })
 
   jobs.begin(1)
   jobs.pass('10h')
@@ -252,16 +250,16 @@ test('`missedFor` does not limit a run that has begun', () => {
   equal([jobs.get(1).status, jobs.get(1).stopAs], ['running', null])
 })
 
-test('clocks that are set forward do not end a run that waits for a node', () => {
-  const jobs = started({ missedFor: '1h' })
+test('setting the clocks forward does not expire a run that waits for a node', () => {
+  const jobs = withWaitingRun({ missedFor: '1h' })
 
   jobs.setClocks('forward', '2h')
 
   is(jobs.get(1).status, 'waiting')
 })
 
-test('a run has failed if no node can begin its retry in time', () => {
-  const jobs = started({ missedFor: '1h', retries: 1 })
+test('a run fails if no node can start its retry in time', () => {
+  const jobs = withWaitingRun({ missedFor: '1h', retries: 1 })
 
   jobs.fail(1)
   jobs.pass('2h')
@@ -269,8 +267,8 @@ test('a run has failed if no node can begin its retry in time', () => {
   is(jobs.get(1).status, 'failed')
 })
 
-test('a run that waits for a retry is stopped at once', () => {
-  const jobs = started({ retries: 1 })
+test('a run that waits for a retry is stopped immediately', () => {
+  const jobs = withWaitingRun({ retries: 1 })
 
   jobs.fail(1)
   jobs.stop(1)
@@ -280,8 +278,8 @@ test('a run that waits for a retry is stopped at once', () => {
   equal(jobs.attempted, [])
 })
 
-test('a run that has begun counts as stopped only after its node has ended it, and is not retried', () => {
-  const jobs = started({ retries: 5 })
+test('a started run counts as stopped only once its attempt is over, and is not retried', () => {
+  const jobs = withWaitingRun({ retries: 5 })
 
   jobs.begin(1)
   jobs.stop(1)
@@ -292,7 +290,7 @@ test('a run that has begun counts as stopped only after its node has ended it, a
 })
 
 test('a run that still succeeds while it is being stopped counts as succeeded', () => {
-  const jobs = started()
+  const jobs = withWaitingRun()
 
   jobs.begin(1)
   jobs.stop(1)
@@ -301,29 +299,30 @@ test('a run that still succeeds while it is being stopped counts as succeeded', 
   is(jobs.get(1).status, 'succeeded')
 })
 
-test('a node must not begin an attempt that was stopped or lost, or that has an unexpected number', () => {
-  const jobs = started()
+test('a node cannot start an attempt that was stopped or lost, or that has an unexpected number', () => {
+  const jobs = withWaitingRun()
   const { submit } = jobs.stage
+  const reportStart = (attempt: number) =>
+    submit.report({ begun: [{ run: 1, attempt, token: 5 }], output: [] }).begun
 
-  const ask = (attempt: number) => submit.report({ begun: [{ run: 1, attempt, token: 5 }], output: [] }).begun
-  equal(ask(2), [])
-  equal(ask(0), [])
+  equal(reportStart(2), [])
+  equal(reportStart(0), [])
 
   jobs.lose(1)
   jobs.pass('1s')
-  equal(ask(1), [])
-  equal(ask(2), [1])
-  equal(ask(2), [1], 'The answer may have been lost')
+  equal(reportStart(1), [])
+  equal(reportStart(2), [1])
+  equal(reportStart(2), [1], 'The answer may have been lost')
 
   jobs.lose(1)
   jobs.stage.startEffect(jobs.effect(1))
   jobs.stop(1)
-  equal(ask(3), [])
+  equal(reportStart(3), [])
   equal(submit.report({ begun: [{ run: 7, attempt: 1, token: 5 }], output: [] }).begun, [])
 })
 
-test('the runs of a deleted job end, and leave no record', () => {
-  const jobs = started({ overlap: 'allow' })
+test('the runs of a deleted job leave no record once they finish', () => {
+  const jobs = withWaitingRun({ overlap: 'allow' })
 
   jobs.end(1)
   jobs.run('a')
@@ -342,7 +341,7 @@ test('the runs of a deleted job end, and leave no record', () => {
 })
 
 test('a job that is deleted and added again does not overlap with its old runs', () => {
-  const jobs = started()
+  const jobs = withWaitingRun()
 
   jobs.begin(1)
   jobs.remove('a')
@@ -358,7 +357,7 @@ test('a job that is deleted and added again does not overlap with its old runs',
 })
 
 test('a run of a deleted job does not count for a new job with the same name', () => {
-  const jobs = started()
+  const jobs = withWaitingRun()
 
   jobs.begin(1)
   jobs.remove('a')
@@ -371,19 +370,19 @@ test('a run of a deleted job does not count for a new job with the same name', (
   equal([jobs.job('a').lastSuccessMs, jobs.attempted], [null, ['2']])
 })
 
-test('a run whose result is invalid has failed', () => {
-  const jobs = started()
+test('a run with an invalid result fails', () => {
+  const jobs = withWaitingRun()
 
   jobs.stage.endEffect(jobs.effect(1), { status: 'done', result: null })
 
   equal([jobs.get(1).status, jobs.get(1).exitCode], ['failed', null])
 })
 
-test('each attempt keeps its node, its end and its part of the output', () => {
+test('each attempt records its node, its outcome and its part of the output', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { retries: 1, retryAfter: '1s' })
   jobs.run('a')
+
   const summarize = (): unknown =>
     listAttempts(jobs.get(1)).map(({ attempt, node, status, exitCode, startedMs, endedMs, output }) => [
       `${attempt} on ${node}: ${status} ${exitCode}`,
@@ -407,9 +406,8 @@ test('each attempt keeps its node, its end and its part of the output', () => {
   equal(summarize(), [first, ['2 on 3: succeeded 0', 0, 'second']])
 })
 
-test('a run keeps only its last attempts', () => {
+test('a run keeps only its most recent attempts', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { retries: 12, retryAfter: '1s' })
   jobs.run('a')
 

@@ -7,11 +7,11 @@ import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('dependent jobs')
 
-test('a job runs after another one has succeeded, and knows which run that was', () => {
+test('a job runs after another job succeeds, and records the run that triggered it', () => {
   const jobs = new Jobs()
-
   jobs.put('backup', {})
   jobs.put('copy', { after: 'backup' })
+
   jobs.run('backup')
   jobs.fail(1)
   jobs.run('backup')
@@ -30,11 +30,11 @@ test('a job runs after another one has succeeded, and knows which run that was',
   })
 })
 
-test('an alert knows the host and the last lines of the run, even after that run was deleted', () => {
+test("an alert keeps the failed run's host and last lines, even after that run is deleted", () => {
   const jobs = new Jobs()
-
   jobs.put('a', { keepRuns: 1 })
   jobs.put('alert', { after: '*', on: 'failure' })
+
   const line = `${'x'.repeat(399)}\n`
   const expected = [
     ['short', 'short'],
@@ -71,10 +71,10 @@ test('only alerts are retried by default', () => {
 
 test('an alert runs after the last retry has failed, and after lost and missed runs', () => {
   const jobs = new Jobs()
-
   jobs.put('retried', { retries: 1, keepRuns: 1 })
   jobs.put('alert', { after: 'retried', on: 'failure' })
   const causes = () => jobs.runs().flatMap(({ cause }) => (cause.type === 'job' ? cause.run : []))
+
   jobs.run('retried')
   jobs.fail(1)
   equal(causes(), [])
@@ -96,35 +96,34 @@ test('an alert runs after the last retry has failed, and after lost and missed r
 
 test('`broken` follows only the first failure, and `recovered` only the first success', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h' })
   for (const on of jobEvent.options) jobs.put(on, { after: 'a', on })
 
   /** Runs the job, and returns the events that start other jobs. */
-  const eventsOf = (ok: boolean): string[] => {
+  const runAndListEvents = (ok: boolean): string[] => {
     const [run] = jobs.run('a') as [number]
     jobs.end(run, { ok })
     return jobs.runs().flatMap(({ id, cause }) => (id > run && cause.type === 'job' ? cause.on : []))
   }
 
-  equal(eventsOf(false), ['failure', 'broken'])
-  equal(eventsOf(false), ['failure'])
-  equal(eventsOf(true), ['success', 'recovered'])
-  equal(eventsOf(true), ['success'])
-  equal(eventsOf(false), ['failure', 'broken'])
-  equal(eventsOf(true), ['success', 'recovered'])
+  equal(runAndListEvents(false), ['failure', 'broken'])
+  equal(runAndListEvents(false), ['failure'])
+  equal(runAndListEvents(true), ['success', 'recovered'])
+  equal(runAndListEvents(true), ['success'])
+  equal(runAndListEvents(false), ['failure', 'broken'])
+  equal(runAndListEvents(true), ['success', 'recovered'])
 
   jobs.pass('2h')
-  equal(eventsOf(true), ['success', 'recovered'])
+  equal(runAndListEvents(true), ['success', 'recovered'])
 })
 
 test('jobs that run after every job (`*`) do not start each other, not even through other jobs', () => {
   const jobs = new Jobs()
-
   jobs.put('a', {})
   jobs.put('log', { after: '*' })
   jobs.put('count', { after: '*' })
   jobs.put('compress', { after: 'log' })
+
   jobs.run('a')
   for (let run = 1; run <= 4; run++) jobs.end(run)
 
@@ -137,9 +136,9 @@ test('jobs that run after every job (`*`) do not start each other, not even thro
 
 test('an alert is sent for each of several jobs that fail at the same time', () => {
   const jobs = new Jobs()
-
   jobs.put('alert', { after: '*', on: 'failure' })
   for (const name of ['a', 'b', 'c']) jobs.put(name, {})
+
   for (const name of ['a', 'b', 'c']) jobs.fail(jobs.run(name)[0] as number)
 
   equal(jobs.history('alert'), ['00:00 waiting', '00:00 waiting', '00:00 waiting'])
@@ -147,7 +146,6 @@ test('an alert is sent for each of several jobs that fail at the same time', () 
 
 test('a job cannot run after itself, not even through other jobs', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { after: 'c' })
   jobs.put('b', { after: 'a' })
 
@@ -163,7 +161,6 @@ test('a job cannot run after itself, not even through other jobs', () => {
 
 test('the error for a cycle names only the jobs of the cycle', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { after: 'first' })
   jobs.put('b', { after: 'a' })
 
@@ -172,9 +169,9 @@ test('the error for a cycle names only the jobs of the cycle', () => {
 
 test('a job is overdue once no run has succeeded for the given time', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h' })
   jobs.put('alert', { after: 'a', on: 'overdue' })
+
   jobs.pass('1h')
   jobs.end(jobs.run('a')[0] as number)
   jobs.pass('1h 59m')
@@ -190,9 +187,9 @@ test('a job is overdue once no run has succeeded for the given time', () => {
 
 test('a job is not overdue if it has expired, or no longer has `overdueAfter`', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-01T01:00:00Z' })
   jobs.put('b', { overdueAfter: '2h' })
+
   jobs.pass('3h')
   equal([jobs.job('a').isOverdue, jobs.job('b').isOverdue], [false, true])
 
@@ -200,21 +197,21 @@ test('a job is not overdue if it has expired, or no longer has `overdueAfter`', 
   is(jobs.job('b').isOverdue, false)
 })
 
-test('a job that had expired becomes overdue after it gets a later `expires`', () => {
+test('an expired job becomes overdue after its `expires` is extended', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-01T01:00:00Z' })
   jobs.pass('3h')
+
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-02T00:00:00Z' })
   jobs.pass('2h')
 
   is(jobs.job('a').isOverdue, true)
 })
 
-test('a job that never succeeded becomes overdue on time, even if it gets a later `expires` before it expires', () => {
+test('extending `expires` early does not delay when a job that never succeeded becomes overdue', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-02T00:00:00Z' })
+
   jobs.pass('1h')
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-03T00:00:00Z' })
   jobs.pass('1h')
@@ -224,10 +221,10 @@ test('a job that never succeeded becomes overdue on time, even if it gets a late
 
 test('an overdue job is not reported again when its `expires` changes', () => {
   const jobs = new Jobs()
-
   jobs.put('alert', { after: 'a', on: 'overdue' })
   jobs.put('a', { overdueAfter: '2h' })
   jobs.end(jobs.run('a')[0] as number)
+
   jobs.pass('3h')
   jobs.put('a', { overdueAfter: '2h', expires: '2026-01-02T00:00:00Z' })
   jobs.pass('1s')
@@ -235,12 +232,12 @@ test('an overdue job is not reported again when its `expires` changes', () => {
   equal(jobs.history('alert'), ['02:00 waiting'])
 })
 
-test('clocks that are set forward or back do not affect when a job is overdue', () => {
+test('setting the clocks forward or back does not change when a job becomes overdue', () => {
   for (const direction of ['forward', 'back'] as const) {
     const jobs = new Jobs()
-
     jobs.put('a', { overdueAfter: '2h' })
     jobs.end(jobs.run('a')[0] as number)
+
     jobs.setClocks(direction, '1d')
     jobs.pass('1h 59m')
     is(jobs.job('a').isOverdue, false)
@@ -250,11 +247,11 @@ test('clocks that are set forward or back do not affect when a job is overdue', 
   }
 })
 
-test('a new `overdueAfter` applies even if the last success is in the future, because clocks were set back', () => {
+test('a new `overdueAfter` applies even if a clock change put the last success in the future', () => {
   const jobs = new Jobs()
-
   jobs.put('a', {})
   jobs.end(jobs.run('a')[0] as number)
+
   jobs.setClocks('back', '1d')
   jobs.put('a', { overdueAfter: '2h' })
   jobs.pass('2h')
@@ -264,39 +261,38 @@ test('a new `overdueAfter` applies even if the last success is in the future, be
 
 test('an outage makes jobs overdue', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overdueAfter: '2h' })
+
   jobs.outage('3h')
 
   is(jobs.job('a').isOverdue, true)
 })
 
-test('a job for every node causes `success` once all runs have succeeded, and `failure` for each failed run', () => {
+test('a job on every node triggers `success` once all runs succeed, and `failure` for each failed run', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { nodes: 'every' })
   jobs.put('next', { after: 'a' })
   jobs.put('alert', { after: 'a', on: 'failure' })
-  const started = (name: string) => jobs.runs().filter(({ job }) => job === name).length
+  const countRuns = (name: string) => jobs.runs().filter(({ job }) => job === name).length
+
   const [one, two, three] = jobs.run('a') as [number, number, number]
   jobs.end(two)
   jobs.end(one)
-  is(started('next'), 0)
+  is(countRuns('next'), 0)
 
   jobs.end(three)
-  is(started('next'), 1)
+  is(countRuns('next'), 1)
 
   jobs.pass('1s')
   const again = jobs.run('a')
   jobs.fail(again[0] as number)
   jobs.end(again[1] as number)
   jobs.end(again[2] as number)
-  equal([started('next'), started('alert')], [1, 1])
+  equal([countRuns('next'), countRuns('alert')], [1, 1])
 })
 
-test('a cycle of 51 jobs is refused as a cycle, but a cycle of 151 jobs is refused because the chain is too long', () => {
+test('a cycle of 51 jobs is rejected as a cycle, and a cycle of 151 jobs as too long a chain', () => {
   const jobs = new Jobs()
-
   for (let job = 150; job > 0; job--) jobs.put(`${job}`, { after: `${job - 1}` })
 
   is(
@@ -309,11 +305,11 @@ test('a cycle of 51 jobs is refused as a cycle, but a cycle of 151 jobs is refus
   )
 })
 
-test('a paused job does not become overdue, and gets its full time when it is resumed', () => {
+test('a paused job does not become overdue, and its deadline restarts when it is resumed', () => {
   const jobs = new Jobs()
-
   jobs.put('backup', { overdueAfter: '1h' })
   jobs.put('alert', { after: 'backup', on: 'overdue' })
+
   jobs.pause('backup')
   jobs.pass('2h')
   jobs.pause('backup', false)

@@ -6,13 +6,11 @@ import { Jobs } from './stage.test-support.ts'
 
 const targetsOf = (jobs: Jobs, runs: readonly number[]) => runs.map((run) => jobs.get(run).target)
 
-/**
- * Starts the job `a` by hand, and lets its runs on the nodes 1 and 2 succeed. Returns the nodes that got a
- * run.
- */
+/** Triggers job `a` and lets its runs on nodes 1 and 2 succeed. Returns the nodes that got a run. */
 function runOnHealthy(jobs: Jobs): unknown[] {
   const runs = jobs.run('a')
   const targets = targetsOf(jobs, runs)
+
   for (const run of runs.slice(0, 2)) jobs.end(run)
   jobs.pass('1s')
   return targets
@@ -20,8 +18,8 @@ function runOnHealthy(jobs: Jobs): unknown[] {
 
 test('a node that left while draining gets runs for `missedFor`, and a lost node gets none', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { nodes: 'every', overlap: 'allow', missedFor: '10m' })
+
   jobs.stage.setMembers([1, 2])
   equal(runOnHealthy(jobs), [1, 2])
 
@@ -32,11 +30,11 @@ test('a node that left while draining gets runs for `missedFor`, and a lost node
   equal(runOnHealthy(jobs), [1, 2])
 })
 
-test('while a run waits for a draining node, later times still start the dependent jobs', () => {
+test('while a run waits for a draining node, later runs still trigger dependent jobs', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { nodes: 'every' })
   jobs.put('b', { after: 'a' })
+
   jobs.stage.setDraining(3, true)
 
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2, 3], 0])
@@ -45,8 +43,8 @@ test('while a run waits for a draining node, later times still start the depende
 
 test('the runs that wait for a draining node leave room for the other nodes', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { nodes: 'every', overlap: 'allow', command: 'x'.repeat(29_000) })
+
   jobs.stage.setDraining(3, true)
 
   for (let round = 0; round < 40; round++) equal(runOnHealthy(jobs).slice(0, 2), [1, 2])

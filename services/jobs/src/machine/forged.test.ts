@@ -1,4 +1,4 @@
-// Commands that bypass the schemas. Everybody whom Corosync admits can write them into the log.
+// Commands that bypass the schemas. Any process that Corosync admits can write them to the log.
 
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
@@ -9,7 +9,7 @@ const test = suite('forged commands')
 
 const forge = (spec: unknown): JobSpec => spec as JobSpec
 
-test('a job with values of wrong types is refused', () => {
+test('a job with malformed values is rejected', () => {
   const jobs = new Jobs()
 
   for (const spec of [
@@ -31,12 +31,14 @@ test('a job with values of wrong types is refused', () => {
       JSON.stringify(spec).slice(0, 100),
     )
   }
+
   for (const name of ['', 'a b', 'x'.repeat(101)]) {
     is(
       codeOf(() => jobs.put(name, {})),
       'invalid',
     )
   }
+
   throws(() => jobs.stage.submit.put({ name: 'a', spec: forge(null), condition: 'any', by: 'ann' }))
   throws(() => jobs.put('a', forge({ input: 5n })))
   is(jobs.stage.state.jobs.size, 0)
@@ -70,8 +72,8 @@ test('a forged job cannot run or be retried more often than the schema allows', 
 
 test('an invalid command does not affect other jobs', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *' })
+
   const { submit } = jobs.stage
   const forged: readonly [keyof typeof submit, unknown][] = [
     ['put', null],
@@ -101,9 +103,8 @@ test('an invalid command does not affect other jobs', () => {
   equal(jobs.history('a'), ['01:00 succeeded'])
 })
 
-test('a report with too many parts is refused, because it would keep every replica busy', () => {
+test('a report with too many parts is rejected, because it would keep every replica busy', () => {
   const jobs = new Jobs()
-
   jobs.put('a', {})
   const [run] = jobs.run('a') as [number]
   ok(jobs.begin(run))
@@ -119,7 +120,7 @@ test('a report with too many parts is refused, because it would keep every repli
   is(jobs.get(run).output.end, 0)
 })
 
-test('a deeply nested input is refused, because it could stop the group', () => {
+test('a deeply nested input is rejected, because it could stop the group', () => {
   const nested = (levels: number): unknown => (levels === 0 ? 1 : [nested(levels - 1)])
   const jobs = new Jobs()
 
@@ -133,14 +134,17 @@ test('a deeply nested input is refused, because it could stop the group', () => 
   )
 })
 
-test('a run ends, whatever its outcome contains', () => {
+test('a run finishes even if its outcome is malformed', () => {
   const jobs = new Jobs()
   jobs.put('a', { overlap: 'allow' })
-  const odd = Object.create(null)
+  const unprintable = Object.create(null)
 
   for (const outcome of [
     { status: 'done', result: null },
-    { status: 'done', result: { ok: odd, message: odd, output: odd, exitCode: odd } },
+    {
+      status: 'done',
+      result: { ok: unprintable, message: unprintable, output: unprintable, exitCode: unprintable },
+    },
   ]) {
     const [run] = jobs.run('a') as [number]
     jobs.stage.endEffect(jobs.effect(run), outcome as never)

@@ -1,4 +1,4 @@
-// The history keeps a limited number of runs, and the end of their output.
+// The history keeps a limited number of runs, and the tail of their output.
 
 import { outputSizeMax } from '@quorate/client/internal/shared'
 import { suite } from 'uvu'
@@ -14,7 +14,7 @@ const write = (jobs: Jobs, run: number, text: string): void => {
   jobs.stage.submit.report({ begun: [], output: [{ run, token: jobs.get(run).token, text }] })
 }
 
-function running(): Jobs {
+function withRunningJob(): Jobs {
   const jobs = new Jobs()
   jobs.put('a', { keepRuns: 1 })
   jobs.run('a')
@@ -22,10 +22,10 @@ function running(): Jobs {
   return jobs
 }
 
-test('only the last runs are kept', () => {
+test('only the most recent runs are kept', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', keepRuns: 2 })
+
   for (let run = 1; run <= 4; run++) {
     jobs.pass('1h')
     jobs.end(run)
@@ -34,11 +34,11 @@ test('only the last runs are kept', () => {
   equal(jobs.history('a'), ['03:00 succeeded', '04:00 succeeded'])
 })
 
-test('the run that has ended last is kept, even if newer runs have ended before it', () => {
+test('the run that finished last is kept, even if newer runs finished before it', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { keepRuns: 1, overlap: 'allow' })
   const [first, second] = [...jobs.run('a'), ...jobs.run('a')] as [number, number]
+
   jobs.fail(second)
   jobs.fail(first)
 
@@ -48,11 +48,11 @@ test('the run that has ended last is kept, even if newer runs have ended before 
   )
 })
 
-test('runs older than `keepFor` are deleted when another run ends', () => {
+test('runs older than `keepFor` are deleted when another run finishes', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { keepFor: '1d' })
   jobs.put('b', {})
+
   jobs.end(jobs.run('a')[0] as number)
   jobs.pass('1d 1m')
   jobs.end(jobs.run('b')[0] as number)
@@ -64,12 +64,11 @@ test('runs older than `keepFor` are deleted when another run ends', () => {
 test('the oldest runs are deleted if there are too many', () => {
   const state = { ...initialState(), settings: defaultSettings } as Draft
   const output = { start: 0, end: 0 }
-
   for (const [id, endedMs] of [null, 3, 1, 2].entries()) {
     saveRun(state, { id, endedMs, output, account: null } as Run)
   }
-
   state.openRuns = 1
+
   deleteExcessRuns(state, 3)
   is(state.runs.size, 4)
 
@@ -82,9 +81,9 @@ test('the oldest runs are deleted if there are too many', () => {
 
 test('if one record covers several skipped runs, `keepFor` counts from the last of them', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 0 * * *', keepFor: '2d' })
   jobs.put('b', {})
+
   jobs.pause('a')
   jobs.pass('5d')
   jobs.end(jobs.run('b')[0] as number)
@@ -93,7 +92,7 @@ test('if one record covers several skipped runs, `keepFor` counts from the last 
 })
 
 test('the output of a run grows, and is deleted with the run', () => {
-  const jobs = running()
+  const jobs = withRunningJob()
 
   write(jobs, 1, 'one\n')
   write(jobs, 1, 'two\n')
@@ -105,25 +104,25 @@ test('the output of a run grows, and is deleted with the run', () => {
   equal([jobs.stage.state.outputs.size, jobs.stage.state.outputSize], [0, 0])
 })
 
-test('only the end of a long output is kept, and `output.start` says where that end begins', () => {
-  const jobs = running()
-  let all = ''
+test('only the tail of a long output is kept, and `output.start` is its offset', () => {
+  const jobs = withRunningJob()
+  let written = ''
 
   for (let line = 0; line < 2_000; line++) {
     const text = `${line} ${'x'.repeat(line % 100)}\n`
     write(jobs, 1, text)
-    all += text
+    written += text
   }
 
   const { start, end } = jobs.get(1).output
-  is(end, all.length)
+  is(end, written.length)
   is(end - start, outputSizeMax)
-  is(jobs.output(1), all.slice(start))
+  is(jobs.output(1), written.slice(start))
   is(jobs.stage.state.outputSize, outputSizeMax)
 })
 
-test('a short text after a long one drops only as many characters as it adds', () => {
-  const jobs = running()
+test('appending to a full output drops only as many characters as it adds', () => {
+  const jobs = withRunningJob()
 
   write(jobs, 1, 'x'.repeat(outputSizeMax))
   write(jobs, 1, 'end')
@@ -133,8 +132,8 @@ test('a short text after a long one drops only as many characters as it adds', (
   is(jobs.output(1).slice(-4), 'xend')
 })
 
-test('a character of two UTF-16 units is dropped as a whole', () => {
-  const jobs = running()
+test('a surrogate pair is dropped as a whole', () => {
+  const jobs = withRunningJob()
 
   write(jobs, 1, '😀'.repeat(outputSizeMax / 2))
   write(jobs, 1, '.')
@@ -143,8 +142,8 @@ test('a character of two UTF-16 units is dropped as a whole', () => {
   is(jobs.stage.state.outputSize, outputSizeMax - 1)
 })
 
-test('a node that has lost a run cannot write into its output', () => {
-  const jobs = running()
+test('a node that lost a run cannot write to its output', () => {
+  const jobs = withRunningJob()
   const { token } = jobs.get(1)
 
   jobs.lose(1)
@@ -154,7 +153,7 @@ test('a node that has lost a run cannot write into its output', () => {
   is(jobs.output(1), '')
 })
 
-test('the output of the oldest runs is dropped when all outputs together are too large', () => {
+test('the oldest output is dropped when the total output size exceeds its limit', () => {
   const jobs = new Jobs()
   const text = 'x'.repeat(outputSizeMax)
 
@@ -169,9 +168,8 @@ test('the output of the oldest runs is dropped when all outputs together are too
   is(jobs.stage.state.outputSize, 64 * 1024 * 1024)
 })
 
-test('successes do not displace the last failures', () => {
+test('successes do not displace the most recent failures', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', keepRuns: 1 })
 
   for (let run = 1; run <= 4; run++) {

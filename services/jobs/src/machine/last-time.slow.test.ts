@@ -1,4 +1,4 @@
-// The last time of a schedule either gets a run, or ends as missed and starts the alerts.
+// A schedule's final occurrence either runs, or is recorded as missed and triggers the alerts.
 
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
@@ -7,19 +7,19 @@ import { jobSpec } from './job-spec.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 import { isOpen } from './state.ts'
 
-const test = suite('the last time of a schedule')
+const test = suite('the final occurrence of a schedule')
 
 const at = '2026-01-01T01:00:00Z'
 const expires = '2026-01-01T01:30:00Z'
 
-/** The last time of each schedule is 01:00. */
+/** Schedules whose final occurrence is at 01:00. */
 const schedules: readonly JobSpec[] = [
   { at, expires },
   { cron: '0 * * * *', expires },
   { every: '1h', expires },
 ]
 
-/** Each function starts at 00:00, and gets in the way of the run of job `a` at 01:00. */
+/** Each function starts at 00:00 and obstructs the 01:00 run of job `a`. */
 const obstacles: Readonly<Record<string, (jobs: Jobs) => void>> = {
   'an open run'(jobs) {
     jobs.begin(jobs.run('a')[0] as number)
@@ -73,12 +73,13 @@ const policies: readonly JobSpec[] = [
 ]
 
 for (const [name, obstruct] of Object.entries(obstacles)) {
-  test(`it runs or alerts despite ${name}`, () => {
+  test(`the final occurrence runs or alerts despite ${name}`, () => {
     for (const spec of schedules.flatMap((schedule) =>
       policies.map((policy) => ({ ...schedule, ...policy })),
     )) {
       const jobs = openWithAlert()
       jobs.put('a', spec)
+
       obstruct(jobs)
       finishRuns(jobs)
 
@@ -89,7 +90,7 @@ for (const [name, obstruct] of Object.entries(obstacles)) {
   })
 }
 
-test('it is missed if it passed before the job was added, and alerts only once', () => {
+test('an occurrence that passed before the job was added is missed, and alerts only once', () => {
   const jobs = openWithAlert()
 
   jobs.pass('1h 61s')
@@ -101,12 +102,13 @@ test('it is missed if it passed before the job was added, and alerts only once',
   equal([jobs.history('a'), jobs.history('alert').length], [['01:00 missed'], 1])
 })
 
-test('several one-off times wait for an open run, also across a restart', () => {
+test('several one-off runs queue behind an open run, even across a restart', () => {
   const jobs = new Jobs()
   for (const hour of [1, 2, 3]) {
     jobs.put('a', { at: `2026-01-01T0${hour}:00:00Z` })
     jobs.pass('1h')
   }
+
   equal(jobs.attempted, ['1'])
   is(
     codeOf(() => jobs.run('a')),
@@ -118,7 +120,7 @@ test('several one-off times wait for an open run, also across a restart', () => 
   equal(jobs.history('a'), ['01:00 succeeded', '02:00 succeeded', '03:00 succeeded'])
 })
 
-test('with `overlap: skip` it is missed, while earlier and expired times are skipped', () => {
+test('with `overlap: skip`, the final occurrence is missed, while earlier and expired ones are skipped', () => {
   for (const schedule of [{ cron: '*/20 * * * *' }, { every: '20m' }]) {
     const jobs = new Jobs()
 
@@ -129,7 +131,7 @@ test('with `overlap: skip` it is missed, while earlier and expired times are ski
   }
 })
 
-test('it is missed if one record stands for it and for earlier times of an outage', () => {
+test('an outage record that includes the final occurrence counts as missed', () => {
   for (const schedule of [{ cron: '*/20 * * * *' }, { every: '20m' }]) {
     const jobs = new Jobs()
 
@@ -140,7 +142,7 @@ test('it is missed if one record stands for it and for earlier times of an outag
   }
 })
 
-test('a paused job misses it in an outage that ends before the expiry, and only skips earlier times', () => {
+test('during an outage, a paused job misses its final occurrence but only skips earlier ones', () => {
   const outcomeAfter = (outage: string, schedule: JobSpec) => {
     const jobs = new Jobs()
     jobs.put('a', { ...schedule, expires })
@@ -153,6 +155,7 @@ test('a paused job misses it in an outage that ends before the expiry, and only 
     equal(outcomeAfter('1h 25m', schedule), ['00:20-01:25 missed'])
     equal(outcomeAfter('1h 5m', schedule), ['00:20-01:05 skipped'])
   }
+
   // The machine knows only the next few times of a cron expression.
   equal(outcomeAfter('1h 25m', { cron: '1-20 * * * *' }), ['00:01-01:25 missed'])
 })

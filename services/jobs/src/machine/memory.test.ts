@@ -5,7 +5,6 @@ import { codeOf, Jobs } from './stage.test-support.ts'
 
 test('while the memory is full, scheduled runs continue, and replace old records and output', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { every: '1m' })
   jobs.stage.setMemoryFull(true)
 
@@ -14,7 +13,6 @@ test('while the memory is full, scheduled runs continue, and replace old records
     jobs.begin(run)
     const output = [{ run, token: jobs.get(run).token, text: 'x'.repeat(outputSizeMax) }]
     jobs.stage.submit.report({ begun: [], output })
-
     is(jobs.stage.state.outputSize, outputSizeMax)
 
     jobs.end(run)
@@ -25,8 +23,8 @@ test('while the memory is full, scheduled runs continue, and replace old records
 
 test('while the memory is full, runs do not pile up, and jobs can be stopped, paused and deleted', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { every: '1m', overlap: 'queue' })
+
   jobs.stage.setMemoryFull(true)
   equal([codeOf(() => jobs.put('b', {})), codeOf(() => jobs.run('a'))], ['memory-full', 'memory-full'])
 

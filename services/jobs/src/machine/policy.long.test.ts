@@ -1,4 +1,4 @@
-// A job's policy decides about missed times, and about runs that are due while other runs have not ended.
+// A job's policy determines how it handles missed occurrences and overlapping runs.
 
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
@@ -19,9 +19,8 @@ function afterOutage(spec: JobSpec): Jobs {
   return jobs
 }
 
-test('missed `once`: one run makes up for all times of an outage', () => {
+test('missed `once`: one run makes up for all occurrences during an outage', () => {
   const jobs = afterOutage({})
-
   equal(jobs.history('a'), ['02:00-05:10 waiting'])
 
   jobs.end(1)
@@ -29,7 +28,7 @@ test('missed `once`: one run makes up for all times of an outage', () => {
   equal(jobs.history('a'), ['02:00-05:10 succeeded', '06:00 waiting'])
 })
 
-test('missed `skip`: the history says which times were missed', () => {
+test('missed `skip`: the history shows which occurrences were missed', () => {
   const jobs = afterOutage({ missed: 'skip' })
 
   jobs.pass('50m')
@@ -46,7 +45,7 @@ test('missed `skip`: a run that is less than a minute late is on time', () => {
   equal(jobs.history('a'), ['02:00 waiting'])
 })
 
-test('after a short outage, a job of every second has no run with `skip`, and one with `once`', () => {
+test('after a short outage, a once-per-second job gets no run with `skip` and one run with `once`', () => {
   for (const schedule of [{ cron: '* * * * * *' }, { every: '1s' }]) {
     for (const [outage, until, next] of [
       ['30s', '00:00:30', '00:00:31'],
@@ -68,23 +67,21 @@ test('after a short outage, a job of every second has no run with `skip`, and on
   }
 })
 
-test('missed `all`: each time gets its run, one after the other', () => {
+test('missed `all`: every occurrence runs, one after another', () => {
   const jobs = afterOutage({ missed: 'all' })
-
   equal(jobs.attempted, ['1'])
 
   for (const run of [1, 2, 3, 4]) jobs.end(run)
   equal(jobs.history('a'), ['02:00 succeeded', '03:00 succeeded', '04:00 succeeded', '05:00 succeeded'])
 })
 
-test('missed `all`: runs that may overlap begin at the same time', () => {
+test('missed `all`: runs start concurrently if they may overlap', () => {
   const jobs = afterOutage({ missed: 'all', overlap: 'allow' })
   equal(jobs.attempted, ['1', '2', '3', '4'])
 })
 
-test('times that were missed longer ago than `missedFor` get no run', () => {
+test('missed occurrences older than `missedFor` do not run', () => {
   const all = afterOutage({ missed: 'all', missedFor: '2h' })
-
   equal(all.history('a'), ['02:00-03:10 missed', '04:00 waiting', '05:00 waiting'])
 
   const once = afterOutage({ missedFor: '2h' })
@@ -101,10 +98,8 @@ test('a job that runs each second does not start millions of runs after a long o
   equal(jobs.history('a').slice(-2), ['00:16:41-01-30 23:59 missed', '01-30 23:59:01-01-31 00:00 skipped'])
 })
 
-/**
- * Returns a job that was due at 01:00, 02:00 and 03:00. Its run of 01:00 began on time, and has not ended.
- */
-function busy(spec: JobSpec): Jobs {
+/** Returns a job that was due at 01:00, 02:00 and 03:00, and whose 01:00 run is still in progress. */
+function withBusyJob(spec: JobSpec): Jobs {
   const jobs = new Jobs()
   jobs.put('a', { cron: '0 * * * *', ...spec })
   jobs.pass('1h')
@@ -113,8 +108,8 @@ function busy(spec: JobSpec): Jobs {
   return jobs
 }
 
-test('overlap `skip`: no run begins while another one has not ended', () => {
-  const jobs = busy({})
+test('overlap `skip`: no run starts while another is in progress', () => {
+  const jobs = withBusyJob({})
 
   jobs.end(1)
   jobs.pass('1h')
@@ -123,15 +118,15 @@ test('overlap `skip`: no run begins while another one has not ended', () => {
   match(jobs.get(2).message, /^Run 1 has not finished\. .*overlap$/)
 })
 
-test('overlap `allow`: runs begin in time, even if others have not ended', () => {
-  equal(busy({ overlap: 'allow' }).attempted, ['1', '2', '3'])
+test('overlap `allow`: runs start on time while others are in progress', () => {
+  equal(withBusyJob({ overlap: 'allow' }).attempted, ['1', '2', '3'])
 })
 
 test('overlap `allow`: runs beyond the limit wait, and none is skipped', () => {
   const jobs = new Jobs()
-
   jobs.put('failing', {})
   jobs.put('alert', { after: 'failing', on: 'failure' })
+
   for (let run = 0; run < 3 * concurrencyMax; run++) jobs.fail(jobs.run('failing')[0] as number)
   is(jobs.stage.state.openRuns, 3 * concurrencyMax)
   is(jobs.attempted.length, concurrencyMax)
@@ -140,9 +135,8 @@ test('overlap `allow`: runs beyond the limit wait, and none is skipped', () => {
   is(jobs.stage.state.openRuns, 0)
 })
 
-test('overlap `allow`: runs that hang on one node do not delay those on others', () => {
+test('overlap `allow`: runs that hang on one node do not delay runs on other nodes', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { nodes: 'every', overlap: 'allow' })
 
   for (let time = 0; time <= concurrencyMax; time++) {
@@ -154,9 +148,8 @@ test('overlap `allow`: runs that hang on one node do not delay those on others',
   equal([jobs.stage.state.openRuns, jobs.attempted.length], [concurrencyMax + 1, concurrencyMax])
 })
 
-test('overlap `queue`: one run waits for the end of the present one', () => {
-  const jobs = busy({ overlap: 'queue' })
-
+test('overlap `queue`: one run waits for the current run to finish', () => {
+  const jobs = withBusyJob({ overlap: 'queue' })
   equal(jobs.history('a'), ['01:00 running', '02:00 waiting', '03:00 skipped'])
   equal(jobs.attempted, ['1'])
 
@@ -164,11 +157,11 @@ test('overlap `queue`: one run waits for the end of the present one', () => {
   equal(jobs.attempted, ['2'])
 })
 
-test('a waiting run begins when the job is changed so that its runs may overlap', () => {
+test('a queued run starts when the job is changed to allow overlap', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { overlap: 'queue' })
   const runs = [...jobs.run('a'), ...jobs.run('a')]
+
   jobs.put('a', { overlap: 'allow' })
 
   equal(
@@ -177,9 +170,8 @@ test('a waiting run begins when the job is changed so that its runs may overlap'
   )
 })
 
-test('overlap `replace`: the next run begins once the present one has been ended', () => {
-  const jobs = busy({ overlap: 'replace' })
-
+test('overlap `replace`: the next run starts once the current run has stopped', () => {
+  const jobs = withBusyJob({ overlap: 'replace' })
   equal(jobs.attempted, ['1'])
   is(jobs.get(1).message, 'Replaced by run 2')
 
@@ -188,7 +180,7 @@ test('overlap `replace`: the next run begins once the present one has been ended
   equal(jobs.attempted, ['3'])
 })
 
-test('a run that makes up for an outage waits for the end of the present run, and is not skipped', () => {
+test('a catch-up run after an outage waits for the current run instead of being skipped', () => {
   const jobs = new Jobs()
 
   jobs.put('a', { cron: '0 * * * *', whenLost: 'fail' })
@@ -201,7 +193,7 @@ test('a run that makes up for an outage waits for the end of the present run, an
   equal(jobs.attempted, ['2'])
 })
 
-test('missed `all`: times at which no node could run the job get their runs later', () => {
+test('missed `all`: occurrences for which no node was available run later', () => {
   const jobs = new Jobs()
 
   jobs.put('a', { cron: '0 * * * *', missed: 'all', tag: 'db' })
@@ -211,9 +203,8 @@ test('missed `all`: times at which no node could run the job get their runs late
   equal(jobs.history('a'), ['01:00 succeeded', '02:00 succeeded'])
 })
 
-test('missed `all`: a time that was due before the present run began is not skipped', () => {
+test('missed `all`: an occurrence that was due before the current run started is not skipped', () => {
   const run = { dueMs: 20_000, cause: { type: 'schedule' } } as const
-
   const decide = (startedMs: number) =>
     decideWhenBusy(policyOf({ missed: 'all' }), run, [{ startedMs } as Run], 22_000)
 
@@ -244,8 +235,9 @@ test('a job with many open runs leaves room for the runs of other jobs', () => {
   )
 })
 
-test('a busy job cannot be started by hand, and the refusal leaves no record in the history', () => {
-  const jobs = busy({})
+test('a busy job cannot be started manually, and the rejection leaves no record in the history', () => {
+  const jobs = withBusyJob({})
+
   is(
     codeOf(() => jobs.run('a')),
     'not-startable',
@@ -253,11 +245,11 @@ test('a busy job cannot be started by hand, and the refusal leaves no record in 
   is(jobs.history('a').length, 2)
 })
 
-test('a job for every node has a run on each node that can run it, and `overlap` applies to each node', () => {
+test('a job on every node runs on each eligible node, and `overlap` applies per node', () => {
   const jobs = new Jobs()
-
   jobs.stage.from(3).announce({ labels: [], host: 'host3' })
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
+
   jobs.pass('1h')
   equal(
     jobs.runs().map(({ target }) => target),
@@ -269,7 +261,7 @@ test('a job for every node has a run on each node that can run it, and `overlap`
   equal(jobs.history('a'), ['01:00 waiting', '01:00 succeeded', '02:00 skipped', '02:00 waiting'])
 })
 
-test('a job for every node is missed if no node can run it', () => {
+test('a job on every node is missed if no node can run it', () => {
   const jobs = new Jobs()
 
   jobs.put('a', { cron: '0 * * * *', nodes: 'every', tag: 'db' })

@@ -1,4 +1,4 @@
-// Plays random commands, lost nodes, outages and wrong clocks. QUORATE_JOB_SEEDS=500 plays 500 seeds.
+// Simulates random commands, lost nodes, outages and clock changes. QUORATE_JOB_SEEDS=500 runs 500 seeds.
 
 import type { JobSpec } from '@quorate/client'
 import { nextCronTimes, Rejection } from '@quorate/core'
@@ -30,13 +30,12 @@ const hourly: Readonly<Record<string, JobSpec>> = {
 const cron = '0 * * * *'
 const startMs = Date.UTC(2026, 0, 1)
 
-/** Actions to choose from. Those that are listed several times are played more often. */
-const acts: readonly ((jobs: Jobs, random: Random) => unknown)[] = [
+/** Actions to choose from. An action that is listed several times is picked more often. */
+const actions: readonly ((jobs: Jobs, random: Random) => unknown)[] = [
   (jobs, random) => jobs.pass(random.pick(['1m', '20m', '1h', '3h'])),
   (jobs, random) => jobs.pass(random.pick(['1m', '20m', '1h', '3h'])),
   (jobs, random) => jobs.outage(random.pick(['30s', '2h', '30h'])),
-  // If clocks are set back by more than three hours, a job can run twice for the same time. So these steps
-  // are small.
+  // These steps are small, because setting the clocks back by more than three hours can repeat a run.
   (jobs, random) =>
     jobs.setClocks(jobs.stage.clocksAheadMs > 0 ? 'back' : 'forward', random.pick(['5m', '1h'])),
   (jobs, random) => jobs.pause(random.pick(Object.keys(hourly)), random.oneIn(3)),
@@ -64,39 +63,40 @@ const pickRun = (jobs: Jobs, random: Random): number =>
 function advanceRun(jobs: Jobs, random: Random): void {
   const run = pickRun(jobs, random)
   if (run === 0) return
+
   if (jobs.get(run).status === 'waiting' && !random.oneIn(10)) jobs.begin(run, 1 + random.below(3))
   else random.pick([() => jobs.end(run), () => jobs.end(run), () => jobs.fail(run), () => jobs.lose(run)])()
 }
 
-function play(seed: number, look: (jobs: Jobs, step: number) => void): Jobs {
+function simulate(seed: number, afterStep: (jobs: Jobs, step: number) => void): Jobs {
   const random = new Random(seed)
   const jobs = new Jobs()
   for (const [name, spec] of Object.entries(hourly)) jobs.put(name, { ...spec, cron, keepRuns: 1_000 })
 
   for (let step = 0; step < steps; step++) {
     try {
-      random.pick(acts)(jobs, random)
+      random.pick(actions)(jobs, random)
     } catch (error) {
       if (!(error instanceof Rejection)) throw error
     }
 
     jobs.pass('0s')
-    look(jobs, step)
+    afterStep(jobs, step)
   }
 
   return jobs
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0)
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
 
 /**
  * Checks that the counts are right, that runs overlap only if the job allows it, and that no open run is
  * stuck.
  */
-function assertOrderly(played: Jobs, when: string): void {
-  const { stage } = played
+function assertInvariants(simulation: Jobs, when: string): void {
+  const { stage } = simulation
   const { jobs, openRuns, specBytes } = stage.state
-  const records = played.runs()
+  const records = simulation.runs()
 
   const open = records.filter(isOpen)
   equal(openRuns, open.length, when)
@@ -106,17 +106,19 @@ function assertOrderly(played: Jobs, when: string): void {
   equal(new Set(stage.effects), new Set(attempted.map(effectKey)), when)
 
   for (const [name, job] of jobs) {
-    const own = open.filter((run) => run.job === name)
-    const begun = own.filter((run) => !isQueued(run))
-
+    const jobRuns = open.filter((run) => run.job === name)
+    const started = jobRuns.filter((run) => !isQueued(run))
     const { concurrency } = policyOf(job.spec)
 
-    for (const run of begun) {
-      ok(begun.filter((other) => canShareNode(run, other)).length <= concurrency, `${when}: ${name} overlaps`)
-    }
-    for (const run of own.filter(isQueued)) {
+    for (const run of started) {
       ok(
-        begun.some((other) => canShareNode(run, other)),
+        started.filter((other) => canShareNode(run, other)).length <= concurrency,
+        `${when}: ${name} overlaps`,
+      )
+    }
+    for (const run of jobRuns.filter(isQueued)) {
+      ok(
+        started.some((other) => canShareNode(run, other)),
         `${when}: run ${run.id} is stuck`,
       )
     }
@@ -145,7 +147,7 @@ function assertComplete(jobs: Jobs, name: string, when: string): void {
 
 test('each due time has a record, runs overlap only if the job allows it, and no run is stuck', () => {
   for (let seed = 1; seed <= seeds; seed++) {
-    const jobs = play(seed, (jobs, step) => assertOrderly(jobs, `seed ${seed}, step ${step}`))
+    const jobs = simulate(seed, (jobs, step) => assertInvariants(jobs, `seed ${seed}, step ${step}`))
     for (const name of Object.keys(hourly)) assertComplete(jobs, name, `seed ${seed}`)
   }
 })

@@ -1,4 +1,4 @@
-// When jobs are due, and what happens when clocks or schedules change.
+// Due times of jobs, including across changes to the clocks or the schedule.
 
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
@@ -8,57 +8,57 @@ import { codeOf, Jobs } from './stage.test-support.ts'
 const test = suite('schedules')
 
 /** Returns the times at which a job is due. It is added at `start`, and watched for `duration`. */
-function timesOf(spec: JobSpec, start: string, duration: string): string[] {
+function dueTimes(spec: JobSpec, start: string, duration: string): string[] {
   const jobs = new Jobs(start)
 
-  // No node begins the runs, so they keep waiting. `overlap` lets several runs wait at the same time, and
+  // No node starts the runs, so they keep waiting. `overlap` lets several runs wait at the same time, and
   // `missedFor` lets them wait until the end of the test.
   jobs.put('a', { overlap: 'allow', missedFor: '3000d', ...spec })
   jobs.pass(duration)
+
   return jobs.history('a').map((line) => line.replace(' waiting', ''))
 }
 
 test('a job with a cron expression is due at each of its times', () => {
-  const times = timesOf({ cron: '0 2,4 * * *' }, '2026-01-01T00:00:00Z', '1d 3h')
+  const times = dueTimes({ cron: '0 2,4 * * *' }, '2026-01-01T00:00:00Z', '1d 3h')
   equal(times, ['02:00', '04:00', '01-02 02:00'])
 })
 
-test('a job that is added a second before it is due runs in time', () => {
-  equal(timesOf({ cron: '0 2 * * *' }, '2026-01-01T01:59:59Z', '1s'), ['02:00'])
+test('a job that is added a second before it is due runs on time', () => {
+  equal(dueTimes({ cron: '0 2 * * *' }, '2026-01-01T01:59:59Z', '1s'), ['02:00'])
 })
 
 test('when Berlin sets its clocks forward, a job due in the skipped hour runs right after it', () => {
   const spec = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' }
   // 01:00 UTC is 03:00 in Berlin, the first minute of summer time.
-  equal(timesOf(spec, '2026-03-28T00:00:00Z', '3d'), ['01:30', '03-29 01:00', '03-30 00:30'])
+  equal(dueTimes(spec, '2026-03-28T00:00:00Z', '3d'), ['01:30', '03-29 01:00', '03-30 00:30'])
 })
 
 test('when Berlin sets its clocks back, a job due in the repeated hour runs only once', () => {
   const spec = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' }
-  equal(timesOf(spec, '2026-10-24T00:00:00Z', '3d'), ['00:30', '10-25 00:30', '10-26 01:30'])
+  equal(dueTimes(spec, '2026-10-24T00:00:00Z', '3d'), ['00:30', '10-25 00:30', '10-26 01:30'])
 })
 
-test('a job that runs every half an hour does so even while Berlin changes its clocks', () => {
+test('a half-hourly job keeps its interval while Berlin changes its clocks', () => {
   const spec = { cron: '*/30 * * * *', timeZone: 'Europe/Berlin' }
-
   const halfHours = ['00:30', '01:00', '01:30', '02:00', '02:30', '03:00']
 
-  equal(timesOf(spec, '2026-03-29T00:00:00Z', '3h'), halfHours)
-  equal(timesOf(spec, '2026-10-25T00:00:00Z', '3h'), halfHours)
+  equal(dueTimes(spec, '2026-03-29T00:00:00Z', '3h'), halfHours)
+  equal(dueTimes(spec, '2026-10-25T00:00:00Z', '3h'), halfHours)
 })
 
 test('a job due on the 29th of February runs in leap years only', () => {
-  equal(timesOf({ cron: '0 0 29 2 *' }, '2027-01-01T00:00:00Z', '2000d'), ['02-29 00:00', '02-29 00:00'])
+  equal(dueTimes({ cron: '0 0 29 2 *' }, '2027-01-01T00:00:00Z', '2000d'), ['02-29 00:00', '02-29 00:00'])
 })
 
 test('`every` counts from the time at which the job was added, and does not drift', () => {
-  equal(timesOf({ every: '20m' }, '2026-01-01T00:05:00Z', '1h'), ['00:25', '00:45', '01:05'])
+  equal(dueTimes({ every: '20m' }, '2026-01-01T00:05:00Z', '1h'), ['00:25', '00:45', '01:05'])
 })
 
 test('with `every`, a late run does not delay later runs, and no run is repeated', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { every: '20m', overlap: 'allow' })
+
   jobs.outage('20m 30s')
   jobs.pass('20m')
   equal(jobs.history('a'), ['00:20 waiting', '00:40 waiting'])
@@ -69,7 +69,7 @@ test('with `every`, a late run does not delay later runs, and no run is repeated
 })
 
 test('a job with `at` runs once', () => {
-  equal(timesOf({ at: '2026-01-01T03:00:00+01:00' }, '2026-01-01T00:00:00Z', '3d'), ['02:00'])
+  equal(dueTimes({ at: '2026-01-01T03:00:00+01:00' }, '2026-01-01T00:00:00Z', '3d'), ['02:00'])
 })
 
 test('a job whose `at` was during an outage runs after it, unless `missed` is `skip`', () => {
@@ -85,14 +85,14 @@ test('a job whose `at` was during an outage runs after it, unless `missed` is `s
 })
 
 test('a job with `at` is missed if it is added more than a minute after its time', () => {
-  equal(timesOf({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T02:00:10Z', '1m'), ['02:00'])
-  equal(timesOf({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T04:00:00Z', '1m'), ['02:00 missed'])
+  equal(dueTimes({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T02:00:10Z', '1m'), ['02:00'])
+  equal(dueTimes({ at: '2026-01-01T02:00:00Z' }, '2026-01-01T04:00:00Z', '1m'), ['02:00 missed'])
 })
 
 test('no run is repeated when clocks are set back by an hour', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '*/20 * * * *', overlap: 'allow' })
+
   jobs.pass('50m')
   jobs.setClocks('back', '1h')
   jobs.pass('1h 10m')
@@ -102,8 +102,8 @@ test('no run is repeated when clocks are set back by an hour', () => {
 
 test('when clocks are set forward by an hour, one run makes up for all times in that hour', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '*/20 * * * *', overlap: 'allow' })
+
   jobs.pass('30m')
   jobs.setClocks('forward', '1h')
   jobs.pass('10m')
@@ -113,8 +113,8 @@ test('when clocks are set forward by an hour, one run makes up for all times in 
 
 test('a changed `every` counts from the change, and other changes do not affect the schedule', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { every: '1h', overlap: 'allow' })
+
   jobs.pass('40m')
   jobs.put('a', { every: '1h', overlap: 'allow', description: 'The same schedule' })
   jobs.pass('20m')
@@ -131,9 +131,9 @@ test('a changed `every` counts from the change, and other changes do not affect 
 
 test('a schedule that changes after the clocks were set back does not repeat a time', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', overlap: 'allow' })
   jobs.pass('1h 5m')
+
   jobs.setClocks('back', '30m')
   jobs.put('a', { cron: '0 0-12 * * *', overlap: 'allow' })
   jobs.pass('1h')
@@ -141,10 +141,10 @@ test('a schedule that changes after the clocks were set back does not repeat a t
   equal(jobs.history('a'), ['01:00 waiting'])
 })
 
-test('a paused job begins no runs, except by hand', () => {
+test('a paused job runs only when it is started manually', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *' })
+
   jobs.pause('a')
   jobs.pass('3h 30m')
   equal(jobs.history('a'), ['01:00-03:00 skipped'])
@@ -155,10 +155,10 @@ test('a paused job begins no runs, except by hand', () => {
   equal(jobs.history('a'), ['01:00-03:00 skipped', '03:30 succeeded', '04:00 waiting'])
 })
 
-test('a run does not begin if its job is paused during the delay', () => {
+test('a run does not start if its job is paused during the delay', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', delay: '50m' })
+
   jobs.pass('1h')
   jobs.pause('a')
   jobs.pass('50m')
@@ -166,11 +166,11 @@ test('a run does not begin if its job is paused during the delay', () => {
   equal(jobs.history('a'), ['01:00 skipped'])
 })
 
-test('a run that waits for a node does not begin once its job is paused or has expired', () => {
+test('a run that waits for a node does not start once its job is paused or has expired', () => {
   const jobs = new Jobs()
-
   jobs.put('paused', { at: '2026-01-01T01:00:00Z' })
   jobs.put('expired', { at: '2026-01-01T01:00:00Z', expires: '2026-01-01T01:30:00Z' })
+
   jobs.pass('1h')
   jobs.pause('paused')
   jobs.pass('1h')
@@ -181,10 +181,10 @@ test('a run that waits for a node does not begin once its job is paused or has e
   equal([jobs.history('paused'), jobs.history('expired')], [['01:00 missed'], ['01:00 missed']])
 })
 
-test('an expired job begins no runs', () => {
+test('an expired job starts no runs', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', expires: '2026-01-01T02:30:00Z', overlap: 'allow' })
+
   jobs.pass('5h')
 
   equal(jobs.history('a'), ['01:00 waiting', '02:00 waiting', '03:00-05:00 skipped'])
@@ -194,10 +194,10 @@ test('an expired job begins no runs', () => {
   )
 })
 
-test('a run begins at a random time within its delay', () => {
+test('a run starts at a random time within its delay', () => {
   const jobs = new Jobs()
-
   for (let job = 0; job < 50; job++) jobs.put(`${job}`, { cron: '0 1 * * *', delay: '10m' })
+
   jobs.pass('1h')
   const delays = jobs.runs().map(({ nextAttemptMs, dueMs }) => (nextAttemptMs as number) - dueMs)
   ok(delays.every((ms) => ms > 0 && ms < 600_000))
@@ -208,13 +208,13 @@ test('a run begins at a random time within its delay', () => {
   is(jobs.attempted.length, 50)
 })
 
-test('writing the same schedule in another way neither repeats nor shifts a run', () => {
+test('rewriting a schedule in an equivalent form neither repeats nor shifts a run', () => {
   const jobs = new Jobs()
-
   jobs.put('once', { at: '2026-01-01T00:30:00Z' })
   jobs.put('hourly', { every: '1h' })
   jobs.pass('30m 10s')
   jobs.end(1)
+
   jobs.put('once', { at: '2026-01-01T00:30:00+00:00' })
   jobs.put('hourly', { every: '60m' })
   jobs.pass('31m')

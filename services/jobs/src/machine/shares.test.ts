@@ -1,4 +1,4 @@
-// One client cannot use up what all clients share.
+// A single client cannot exhaust the resources that all clients share.
 
 import type { JobSpec } from '@quorate/client'
 import { outputSizeMax } from '@quorate/client/internal/shared'
@@ -22,7 +22,7 @@ function openJobs(...options: ConstructorParameters<typeof Jobs>): Jobs {
 const put = ({ stage }: Jobs, name: string, spec: JobSpec = {}, by = 'greedy') =>
   stage.submit.put({ name, spec: { command: 'true', ...spec }, condition: 'any', by, hasShare: true })
 
-test('a client can store only its share of jobs and of their size', () => {
+test('a client can store only its share of jobs, by count and by size', () => {
   const jobs = openJobs()
 
   for (let count = 0; count < share.jobs; count++) put(jobs, `job${count}`)
@@ -34,6 +34,7 @@ test('a client can store only its share of jobs and of their size', () => {
   put(jobs, 'job0', { retries: 1 })
   put(jobs, 'job1', { retries: 1 }, 'modest')
   put(jobs, 'more')
+
   const input = 'x'.repeat(90_000)
   let stored = 0
   while (codeOf(() => put(jobs, `large${stored}`, { input }, 'bulky')) === null) stored++
@@ -41,17 +42,17 @@ test('a client can store only its share of jobs and of their size', () => {
 })
 
 test('a client can schedule only its share of runs per minute', () => {
-  for (const often of [{ every: '1s' }, { cron: '* * * * * *' }, { cron: '* 0 3 * * *' }]) {
+  for (const frequent of [{ every: '1s' }, { cron: '* * * * * *' }, { cron: '* 0 3 * * *' }]) {
     const jobs = new Jobs()
-    const tryPut = (name: string, spec: JobSpec = often, by?: string) =>
+    const tryPut = (name: string, spec: JobSpec = frequent, by?: string) =>
       codeOf(() => put(jobs, name, spec, by))
 
-    for (let count = 0; count < 100; count++) put(jobs, `job${count}`, often)
+    for (let count = 0; count < 100; count++) put(jobs, `job${count}`, frequent)
     put(jobs, 'manual')
     jobs.pause('job0')
     equal([tryPut('new'), tryPut('manual')], ['full', 'full'])
-    equal([tryPut('job0', { ...often, retries: 1 }), tryPut('foreign', often, 'modest')], [null, null])
-    is(tryPut('foreign', { ...often, retries: 1 }), 'full')
+    equal([tryPut('job0', { ...frequent, retries: 1 }), tryPut('foreign', frequent, 'modest')], [null, null])
+    is(tryPut('foreign', { ...frequent, retries: 1 }), 'full')
 
     jobs.remove('job0')
     equal([tryPut('a'), tryPut('b')], [null, 'full'])
@@ -62,11 +63,11 @@ test('a client can schedule only its share of runs per minute', () => {
   }
 })
 
-test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
+test("runs beyond a client's concurrency limit wait, while other clients' runs start", () => {
   const jobs = openJobs()
-
   for (const name of ['a', 'b']) put(jobs, name, { overlap: 'allow' })
   put(jobs, 'other', {}, 'modest')
+
   const [first = 0] = Array.from({ length: launchedShare }, () => jobs.run('a')).flat()
   const [next = 0, last = 0, other = 0] = ['b', 'b', 'other'].flatMap(jobs.run)
   const attempts = () => [next, last, other].map((run) => jobs.get(run).attempt)
@@ -76,7 +77,7 @@ test("runs beyond a client's places wait for its other runs, and the runs of oth
   equal(attempts(), [1, 0, 1])
 })
 
-test('a client can have only its share of open runs, even with the jobs of others', () => {
+test("a client can have only its share of open runs, even of other clients' jobs", () => {
   const jobs = openJobs()
   const start = (name: string, by = 'greedy') => jobs.stage.submit.run({ name, by, hasShare: true })
 
@@ -88,7 +89,7 @@ test('a client can have only its share of open runs, even with the jobs of other
   equal([codeOf(() => start('job0')), codeOf(() => start('job0', 'modest'))], ['not-startable', null])
 })
 
-test('a client with too much output loses its own oldest output, and its account ends with its jobs', () => {
+test('a client with too much output loses its own oldest output, and its account is deleted with its jobs', () => {
   const jobs = openJobs()
   const finish = (name: string, output: string): number => {
     const [run = 0] = jobs.run(name)
@@ -98,6 +99,7 @@ test('a client with too much output loses its own oldest output, and its account
 
   jobs.put('other', {})
   put(jobs, 'loud', { keepRuns: 1_000 })
+
   const other = finish('other', 'kept')
   const runs = Array.from({ length: share.outputSize / outputSizeMax + 1 }, () =>
     finish('loud', 'x'.repeat(outputSizeMax)),
@@ -114,9 +116,8 @@ test('a client with too much output loses its own oldest output, and its account
   is(jobs.stage.state.accounts.size, 0)
 })
 
-test('a client with too many ended runs loses its own oldest ones', () => {
+test('a client with too many finished runs loses its own oldest runs', () => {
   const jobs = openJobs()
-
   jobs.put('other', {})
   jobs.stop(jobs.run('other')[0] as number)
 
@@ -132,11 +133,11 @@ test('a client with too many ended runs loses its own oldest ones', () => {
   )
 })
 
-test('limits that are lowered below what is in use refuse new jobs and runs, and keep the old ones', () => {
+test('lowering limits below current usage rejects new jobs and runs, but keeps existing ones', () => {
   const jobs = openJobs()
-
   for (const name of ['a', 'b', 'c']) put(jobs, name)
   for (const name of ['a', 'b']) jobs.run(name)
+
   jobs.stage.submit.$settings({ jobsMax: 1, openRunsMax: 1, specBytesMax: 1 })
 
   equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'not-startable'])

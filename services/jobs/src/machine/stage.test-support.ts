@@ -1,5 +1,4 @@
-// Runs the machine of the job service without replicas. `Jobs` has a short method for each command that tests
-// need.
+// Runs the job state machine without replicas. `Jobs` has a shorthand for each command that the tests need.
 
 import type { JobSpec } from '@quorate/client'
 import { parseDuration } from '@quorate/client/base'
@@ -13,7 +12,7 @@ import { type AttemptResult, type Job, type Run, runKey } from './state.ts'
 
 const succeeded: AttemptResult = { ok: true, exitCode: 0, message: '' }
 
-/** Simulates three nodes that can run jobs with a shell command. The test decides how each run ends. */
+/** Simulates three nodes that can run jobs with a shell command. The test decides each run's outcome. */
 export class Jobs {
   readonly stage: MachineStage<typeof jobs>
   readonly #startMs: number
@@ -21,6 +20,7 @@ export class Jobs {
   constructor(start = '2026-01-01T00:00:00Z') {
     this.#startMs = Date.parse(start)
     this.stage = new MachineStage(jobs, { startMs: this.#startMs, nodeids: [1, 2, 3] })
+
     for (const nodeid of [1, 2, 3]) {
       this.stage.from(nodeid).announce({ labels: [label.command], host: `host${nodeid}` })
     }
@@ -36,7 +36,7 @@ export class Jobs {
   run = (name: string): readonly number[] => this.stage.submit.run({ name, by: 'ann' }).runs
   stop = (run: number): void => this.stage.submit.stopRun({ run, by: 'ann' })
 
-  /** Lets time pass while the group works. */
+  /** Lets time pass while the group is available. */
   pass(duration: string): void {
     this.stage.advance(parseDuration(duration))
   }
@@ -54,13 +54,13 @@ export class Jobs {
     this.stage.advance(0)
   }
 
-  /** Lets a node begin the present attempt of a run. Returns false if the group refuses this. */
+  /** Starts a run's current attempt on a node. Returns false if the group rejects the start. */
   begin(run: number, nodeid = 1): boolean {
     const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.startEffect(this.effect(run)) }]
     return this.stage.from(nodeid).report({ begun, output: [] }).begun.length === 1
   }
 
-  /** Ends the present attempt of a run. Without a result, it has succeeded. */
+  /** Finishes a run's current attempt, successfully by default. */
   end(run: number, result: Partial<AttemptResult> = {}): void {
     this.stage.endEffect(this.effect(run), { status: 'done', result: { ...succeeded, ...result } })
     this.stage.advance(0)
@@ -70,7 +70,7 @@ export class Jobs {
     this.end(run, { ok: false, exitCode: 1, message: 'Exit code 1' })
   }
 
-  /** Simulates the loss of the node that performs the present attempt. */
+  /** Simulates the loss of the node that runs the current attempt. */
   lose(run: number): void {
     this.stage.endEffect(this.effect(run), { status: 'lost' })
     this.stage.advance(0)
@@ -115,9 +115,9 @@ export class Jobs {
 }
 
 /** Returns the code that a command is rejected with; `null` if it is not rejected. */
-export function codeOf(act: () => unknown): string | null {
+export function codeOf(command: () => unknown): string | null {
   try {
-    act()
+    command()
     return null
   } catch (error) {
     if (error instanceof Rejection) return error.code

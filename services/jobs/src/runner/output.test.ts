@@ -10,13 +10,15 @@ function start() {
   jobs.put('a', {})
   jobs.run('a')
   jobs.begin(1)
+
   const token = jobs.get(1).token as number
   const report = (part: OutputPart) =>
     jobs.stage.from(1).report({ begun: [], output: [{ run: 1, token, ...part }] })
+
   return { jobs, report }
 }
 
-test('positions count every character, whether an application, its node or the group drops it', () => {
+test('offsets count every character, whether the application, its node or the group drops it', () => {
   for (const length of [1_000, 30_000, 70_000, 200_000]) {
     const { jobs, report } = start()
     const application = new Output()

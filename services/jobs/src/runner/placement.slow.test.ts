@@ -1,4 +1,4 @@
-// Which of three nodes performs an attempt.
+// Placement of attempts on three nodes.
 
 import type { JobSpec } from '@quorate/client'
 import { MemoryNetwork, openReplica } from '@quorate/core'
@@ -27,7 +27,7 @@ class Group {
     for (const nodeid of nodes) {
       const transport = network.node(nodeid)
       const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
-      runJobs(replica, { kinds: ['command'], liveTags: (use) => this.setTags.push(use) })
+      runJobs(replica, { kinds: ['command'], liveTags: (setTags) => this.setTags.push(setTags) })
       this.#replicas.push(replica)
     }
 
@@ -45,13 +45,13 @@ class Group {
     return (await this.#replica.submit.run({ name, by: 'ann' })).runs[0] as number
   }
 
-  /** Calls `act` at once when the first node has applied the start of the next run. */
-  atNextRun(act: () => void): void {
-    const stop = this.#replica.subscribe(
+  /** Calls `callback` as soon as the first node applies the start of the next run. */
+  atNextRun(callback: () => void): void {
+    const unsubscribe = this.#replica.subscribe(
       ({ lastRun }) => lastRun,
       () => {
-        stop()
-        act()
+        unsubscribe()
+        callback()
       },
     )
   }
@@ -84,7 +84,7 @@ test('idle nodes take turns', async ({ group }) => {
 test('a run follows its tag, even if the tag moves just as the run is assigned', async ({ group }) => {
   const spec = { command: 'true', tag: 'primary', whenLost: 'fail' } as const
   const moveTo = (nodeid: number): void => {
-    for (const [place, set] of group.setTags.entries()) set(place + 1 === nodeid ? ['primary'] : [])
+    for (const [index, set] of group.setTags.entries()) set(index + 1 === nodeid ? ['primary'] : [])
   }
   const waiting = await group.start(spec)
 
@@ -96,13 +96,11 @@ test('a run follows its tag, even if the tag moves just as the run is assigned',
   equal([node, status], [2, 'succeeded'])
 })
 
-test('a retry goes to another node, even if it is the turn of the node that has failed', async ({
-  group,
-}) => {
+test('a retry goes to another node, even if the node that failed is next in line', async ({ group }) => {
   const run = await group.start({ command: 'false', retries: 1, retryAfter: '2s' })
-
   await waitUntil(() => group.get(run).failures > 0)
   const { node } = group.get(run)
+
   for (const _ of nodes.slice(1)) await group.ended(await group.start({ command: 'true' }))
   const retry = await group.ended(run)
 

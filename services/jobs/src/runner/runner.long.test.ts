@@ -29,7 +29,7 @@ interface Context {
   /** Locks that jobs hold or wait for. Abort one to take the lock away. */
   locks: Map<string, AbortController>
 
-  /** Fulfilled when jobs can get their locks. */
+  /** Resolves when jobs can acquire their locks. */
   lockFreed: Promise<void>
 }
 
@@ -44,8 +44,8 @@ test.before(async (context) => {
     transport: network.node(1),
     voters: [1],
   })
-
   await context.replica.ready()
+
   context.locks = new Map()
   context.lockFreed = Promise.resolve()
   const holdLock = async (lock: string): Promise<HeldLock> => {
@@ -73,18 +73,19 @@ async function start({ replica }: Context, spec: JobSpec): Promise<number> {
   return runs[0] as number
 }
 
-const find = ({ replica }: Context, id: number): Run => replica.state.runs.get(runKey(id)) as Run
-const printed = (context: Context, id: number): string => outputOf(context.replica.state, find(context, id))
+const getRun = ({ replica }: Context, id: number): Run => replica.state.runs.get(runKey(id)) as Run
+const readOutput = (context: Context, id: number): string =>
+  outputOf(context.replica.state, getRun(context, id))
 
-/** Waits until a run has ended. */
-async function ended(context: Context, id: number): Promise<Run & { text: string }> {
-  const run = await waitUntil(() => find(context, id).endedMs !== null && find(context, id))
-  return { ...run, text: printed(context, id) }
+/** Waits until a run finishes. */
+async function waitForResult(context: Context, id: number): Promise<Run & { text: string }> {
+  const run = await waitUntil(() => getRun(context, id).endedMs !== null && getRun(context, id))
+  return { ...run, text: readOutput(context, id) }
 }
 
-const runOnce = async (context: Context, spec: JobSpec) => ended(context, await start(context, spec))
+const runOnce = async (context: Context, spec: JobSpec) => waitForResult(context, await start(context, spec))
 
-test('a command has the environment and directory of its job, and its stdout and stderr are kept', async (context) => {
+test("a command runs with its job's environment and directory, and its stdout and stderr are captured", async (context) => {
   const command =
     'echo "$QUORATE_JOB $QUORATE_RUN $QUORATE_ATTEMPT $WHO"; echo "$QUORATE_RUN_TOKEN"; pwd >&2; exit 3'
 
@@ -98,11 +99,11 @@ test('a command has the environment and directory of its job, and its stdout and
   is(text, `${job} ${id} 1 mä\n${token}\n/usr\n`)
 })
 
-test('an output that ends within a UTF-8 character shows a replacement character', async (context) => {
+test('output that is cut off within a UTF-8 character shows a replacement character', async (context) => {
   is((await runOnce(context, { command: "printf 'caf\\351'" })).text, 'caf\uFFFD')
 })
 
-test('a command does not see the secrets of the service', async (context) => {
+test("a command does not see the service's secrets", async (context) => {
   process.env['QUORATE_TOKEN'] = 'secret'
   const { text } = await runOnce(context, { command: 'env' })
   delete process.env['QUORATE_TOKEN']
@@ -116,12 +117,13 @@ test('limits apply to a command', async (context) => {
   const { text } = await runOnce(context, { command: 'ulimit -t; ulimit -v; nice', limits })
 
   is(text, `7\n1024000\n${Math.min(getPriority() + limits.nice, 19)}\n`)
-  // The programs that apply the limits need not be in the PATH of the job.
+
+  // The binaries that apply the limits need not be in the job's PATH.
   is((await runOnce(context, { command: 'echo done', env: { PATH: '/nowhere' }, limits })).text, 'done\n')
 })
 
-/** Whether a process has ended, even if its parent has not collected its exit code. */
-function hasEnded(pid: string): boolean {
+/** True if a process has exited, even if its parent has not reaped it yet. */
+function hasExited(pid: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/stat`, 'latin1').includes(') Z ')
   } catch {
@@ -129,34 +131,32 @@ function hasEnded(pid: string): boolean {
   }
 }
 
-test('stopping a run also ends all processes that it has started', async (context) => {
+test('stopping a run kills every process that it started', async (context) => {
   const id = await start(context, { command: 'sleep 1000 & echo $!; setsid sleep 1000 & echo $!; wait' })
-  const pids = await waitUntil(() => /^(\d+)\n(\d+)\n$/.exec(printed(context, id))?.slice(1))
+  const pids = await waitUntil(() => /^(\d+)\n(\d+)\n$/.exec(readOutput(context, id))?.slice(1))
 
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
 
-  is((await ended(context, id)).status, 'stopped')
-
-  await waitUntil(() => pids.every(hasEnded))
+  is((await waitForResult(context, id)).status, 'stopped')
+  await waitUntil(() => pids.every(hasExited))
 })
 
-test('a run ends when its time is over', async (context) => {
+test('a run is stopped when it exceeds its timeout', async (context) => {
   const { status, message } = await runOnce(context, { command: 'sleep 1000', timeout: '50ms' })
   equal([status, message], ['timed-out', 'It took longer than its timeout of 50ms'])
 })
 
-test('a command that was ended early has not succeeded, even if its exit code is 0', async (context) => {
+test('a command that was terminated early does not succeed, even with exit code 0', async (context) => {
   const command = 'trap "exit 0" TERM; echo begun; while :; do sleep 0.01; done'
-
   is((await runOnce(context, { command, timeout: '1s' })).status, 'timed-out')
 
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
-  await waitUntil(() => printed(context, id) === 'begun\n')
+  await waitUntil(() => readOutput(context, id) === 'begun\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
-  is((await ended(context, id)).status, 'lost')
+  is((await waitForResult(context, id)).status, 'lost')
 })
 
-test('a run is repeated if the helper process that started its command is killed', async (context) => {
+test('a run is retried if the helper process that started its command is killed', async (context) => {
   // The parent of the shell is the helper process.
   const command = 'test "$QUORATE_ATTEMPT" = 2 || { kill -KILL $PPID; sleep 1000; }'
 
@@ -165,47 +165,47 @@ test('a run is repeated if the helper process that started its command is killed
   equal([status, attempt], ['succeeded', 2])
 })
 
-test('a run that loses its lock ends, and counts as lost', async (context) => {
+test('a run that loses its lock is stopped and counts as lost', async (context) => {
   const command = 'echo $QUORATE_LOCK_TOKEN; sleep 1000'
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
 
-  await waitUntil(() => printed(context, id) === '7\n')
+  await waitUntil(() => readOutput(context, id) === '7\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
-  const { status, message } = await ended(context, id)
+  const { status, message } = await waitForResult(context, id)
 
   equal([status, message, context.locks.size], ['lost', 'The lock is lost', 0])
 })
 
-test('a run is repeated if its node is cut off while it waits for a lock', async (context) => {
+test('a run is retried if its node is cut off while it waits for a lock', async (context) => {
   let cutOff = (_: Error): void => {}
-
   context.lockFreed = new Promise((_, reject) => {
     cutOff = reject
   })
+
   const id = await start(context, { command: 'true', lock: 'disk', whenLost: 'fail' })
   await waitUntil(() => context.locks.has('disk'))
   context.lockFreed = Promise.resolve()
   cutOff(new Error('This node was cut off'))
-  const { status, attempt } = await ended(context, id)
+  const { status, attempt } = await waitForResult(context, id)
 
   equal([status, attempt], ['succeeded', 2])
 })
 
-test('an endless output is reported in small parts, with pauses between them', async (context) => {
+test('endless output is reported in small chunks, with pauses between them', async (context) => {
   const id = await start(context, { command: 'yes' })
   const sizes: number[] = []
-  const begunAtMs = performance.now()
-  const stop = context.replica.subscribe(
-    () => find(context, id).output.end,
+  const startedAtMs = performance.now()
+  const unsubscribe = context.replica.subscribe(
+    () => getRun(context, id).output.end,
     // Omitted characters move the start beyond the last end.
-    (end, before) => sizes.push(end - Math.max(before, find(context, id).output.start)),
+    (end, before) => sizes.push(end - Math.max(before, getRun(context, id).output.start)),
   )
 
   await waitUntil(() => sizes.length > 3)
-  const tookMs = performance.now() - begunAtMs
-  stop()
+  const tookMs = performance.now() - startedAtMs
+  unsubscribe()
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
-  await ended(context, id)
+  await waitForResult(context, id)
 
   ok(Math.max(...sizes) < 17_000, `${sizes}`)
   ok(tookMs > 3 * 490, `${tookMs}`)
@@ -230,7 +230,7 @@ test('closing an output returns its unreported text, and sends no empty report',
   equal(sent, [[{ run: 1, token: 1, text: 'reported', omitted: 0 }]])
 })
 
-test('in an outage, the result of an attempt does not wait until its output is reported', async () => {
+test("during an outage, an attempt's result does not wait for its output to be reported", async () => {
   let isSent = false
   const report = () => {
     isSent = true
@@ -247,9 +247,9 @@ test('in an outage, the result of an attempt does not wait until its output is r
   is((await Promise.race([reports.close(output), sleep(4_000)]))?.text, 'returned')
 })
 
-test('a node refuses what its configuration does not permit, even if the group assigns it', async (context) => {
+test('a node rejects runs that its configuration does not permit, even if the group assigns them', async (context) => {
   const { replica } = context
-  const refused: readonly JobSpec[] = [
+  const forbidden: readonly JobSpec[] = [
     { command: 'id', user: 'daemon' },
     { command: 'id', tag: 'ssd' },
     { command: 'id', user: 'nobody; id' },
@@ -259,7 +259,7 @@ test('a node refuses what its configuration does not permit, even if the group a
 
   // Forge the labels of this node, as a hostile member of the group could.
   replica.setLabels(['command', 'user daemon', 'tag ssd', 'user nobody; id'])
-  for (const spec of refused) {
+  for (const spec of forbidden) {
     const { status, text, message } = await runOnce(context, spec)
     equal([status, text], ['failed', ''], message)
   }
@@ -267,7 +267,7 @@ test('a node refuses what its configuration does not permit, even if the group a
   replica.setLabels(replica.state.nodes.get('1')?.labels ?? [])
 })
 
-/** Starts a server that answers one request, and calls `use` with its URL. Returns the request. */
+/** Starts a server that handles one request, and calls `use` with its URL. Returns the request. */
 async function withServer(
   status: number,
   use: (url: string) => Promise<void>,
@@ -285,7 +285,7 @@ async function withServer(
   return received
 }
 
-test('a request has the fencing token, and its body names the job that is due', async (context) => {
+test('a request carries the fencing token, and its body names the job that is due', async (context) => {
   let last: Run | undefined
   const { request, body } = await withServer(200, async (url) => {
     const { text, ...run } = await runOnce(context, { request: { url, headers: { 'x-a': 'b' } } })
@@ -307,7 +307,7 @@ function writeSecret(name: string, content: string | Uint8Array): string {
   return join(secrets, name)
 }
 
-test('a command and a request take secrets from files, which do not enter the state', async (context) => {
+test('commands and requests read secrets from files, and the secrets never enter the state', async (context) => {
   const password = writeSecret('password', 'hunter2 ä\n')
   const command = 'printf %s "$PASSWORD" | base64'
 
@@ -319,17 +319,16 @@ test('a command and a request take secrets from files, which do not enter the st
     const headerFiles = { authorization: writeSecret('header', 'Bearer hunter2\r\n') }
     is((await runOnce(context, { request: { urlFile, headerFiles } })).status, 'succeeded')
   })
-
   equal([request.url, request.headers.authorization], ['/hook/hunter2', 'Bearer hunter2'])
 
   const { jobs, runs } = context.replica.state
   is(JSON.stringify([...jobs, ...runs]).includes('hunter2'), false)
 })
 
-test('a file that is no fit secret fails the run, and the message does not quote it', async (context) => {
+test('an invalid secret file fails the run without revealing its contents', async (context) => {
   const command = (path: string): JobSpec => ({ command: 'echo begun', envFiles: { A: path } })
   const headerFiles = { a: writeSecret('lines', 'hunter2\nhunter2') }
-  const unfit: readonly [JobSpec, RegExp][] = [
+  const invalid: readonly [JobSpec, RegExp][] = [
     [command('/nowhere'), /\/nowhere is missing/],
     [command('/dev/zero'), /at most 64 KiB/],
     [command(writeSecret('long', 'hunter2'.repeat(10_000))), /at most 64 KiB/],
@@ -339,7 +338,7 @@ test('a file that is no fit secret fails the run, and the message does not quote
     [{ request: { url: 'http://127.0.0.1:1', headerFiles } }, /Invalid character/],
   ]
 
-  for (const [spec, expected] of unfit) {
+  for (const [spec, expected] of invalid) {
     const { status, text, message } = await runOnce(context, spec)
     equal([status, text, message.includes('hunter2')], ['failed', '', false])
     match(message, expected)
@@ -353,7 +352,7 @@ test('the server receives the body of a DELETE request', async (context) => {
   equal(body, '{"é":1}')
 })
 
-test('the server receives the body of a request that the job wants in chunks', async (context) => {
+test('the server receives the body of a request with chunked encoding', async (context) => {
   const { body } = await withServer(200, async (url) => {
     const request = { url, headers: { 'Transfer-Encoding': 'chunked' }, body: 'abc' }
     is((await runOnce(context, { request })).status, 'succeeded')
@@ -361,45 +360,47 @@ test('the server receives the body of a request that the job wants in chunks', a
   equal(body, 'abc')
 })
 
-test('a request fails if the server answers with an error, or cannot be reached', async (context) => {
-  let gone = ''
+test('a request fails if the server returns an error or is unreachable', async (context) => {
+  let closedUrl = ''
 
   await withServer(503, async (url) => {
     const { status, text, message } = await runOnce(context, { request: { url } })
     equal([status, text, message], ['failed', 'thanks', 'The response has the status 503'])
-    gone = url
+    closedUrl = url
   })
 
-  const { status, message } = await runOnce(context, { request: { url: gone, method: 'GET' } })
+  const { status, message } = await runOnce(context, { request: { url: closedUrl, method: 'GET' } })
   equal([status, message.startsWith('connect ECONNREFUSED')], ['failed', true])
 
-  const encrypted = await runOnce(context, { request: { url: gone.replace('http:', 'HTTPS:') } })
+  const encrypted = await runOnce(context, { request: { url: closedUrl.replace('http:', 'HTTPS:') } })
   match(encrypted.message, /^connect ECONNREFUSED/)
 })
 
-test('a request fails with a reason if its host has several addresses, and all refuse the connection', async (context) => {
+test("a request reports the cause if the connection fails on all of its host's addresses", async (context) => {
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
 
   Object.assign(dns, {
-    lookup: (_host: string, _options: object, found: (error: null, all: typeof addresses) => void) =>
-      found(null, addresses),
+    lookup: (_host: string, _options: object, callback: (error: null, all: typeof addresses) => void) =>
+      callback(null, addresses),
   })
+
   const { message } = await runOnce(context, { request: { url: 'http://host.example:1' } })
   Object.assign(dns, { lookup })
 
   match(message, /^connect ECONNREFUSED 127/)
 })
 
-/** Runs a request to a server that answers like this. */
+/** Runs a request job against a server that handles it with `respond`. */
 async function requestTo(context: Context, respond: RequestListener, spec: JobSpec = {}) {
   const server = createServer(respond).listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   return runOnce(context, { request: { url }, ...spec }).finally(() => server.close())
 }
 
-test('a request fails if the server wants to change the protocol', async (context) => {
+test('a request fails if the server switches protocols', async (context) => {
   const { status, message } = await requestTo(context, (_, response) => {
     response.socket?.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
   })
@@ -408,14 +409,13 @@ test('a request fails if the server wants to change the protocol', async (contex
 
 const longText = '.'.repeat(240_000)
 
-test('a request reads a long answer to its end, and keeps the end', async (context) => {
+test('a request reads a long response completely and keeps its tail', async (context) => {
   const { status, text } = await requestTo(context, (_, response) => response.end(`${longText}done`))
   equal([status, text.slice(-5)], ['succeeded', '.done'])
 })
 
-test('a request has not succeeded if a long answer breaks off, or does not end in time', async (context) => {
+test('a request fails if a long response is cut off or times out', async (context) => {
   const broken = await requestTo(context, (_, response) => response.write(longText, () => response.destroy()))
-
   is(broken.status, 'failed')
   match(broken.message, /^The response with the status 200 broke off/)
 
@@ -423,37 +423,36 @@ test('a request has not succeeded if a long answer breaks off, or does not end i
   is(endless.status, 'timed-out')
 })
 
-test('a job can be started by hand after the last time of its cron expression', async (context) => {
+test('a job can be started manually after the final occurrence of its cron expression', async (context) => {
   is((await runOnce(context, { cron: '0 0 0 1 1 * 2020', command: 'true' })).status, 'succeeded')
 })
 
 const ann = { name: 'ann', role: 'client', isProven: true, prefixes: null } as const
 const claim = (run: number, token: number) => ({ run, token, client: ann.name })
 
-/** Connects an application that only records its runs. The test renews and ends them. */
+/** Connects an application that only records its runs. The test renews and finishes them. */
 function connect({ applications }: Context): {
-  given: HandlerRun[]
+  assigned: HandlerRun[]
   stopped: number[]
   disconnect: () => void
 } {
-  const given: HandlerRun[] = []
+  const assigned: HandlerRun[] = []
   const stopped: number[] = []
   const disconnect = applications.connect(ann, ['mail'], {
-    run: (run) => given.push({ ...run, node: 1 }),
+    run: (run) => assigned.push({ ...run, node: 1 }),
     stop: (run) => stopped.push(run),
     reconnect: () => {},
   })
 
-  return { given, stopped, disconnect }
+  return { assigned, stopped, disconnect }
 }
 
-test('an application performs a run', async (context) => {
+test('an application executes a run and reports its result', async (context) => {
   const id = await start(context, { handler: 'mail', input: { to: 'ann' } })
+  is(getRun(context, id).status, 'waiting')
 
-  is(find(context, id).status, 'waiting')
-
-  const { given, disconnect } = connect(context)
-  const { run, token, input } = await waitUntil(() => given[0])
+  const { assigned, disconnect } = connect(context)
+  const { run, token, input } = await waitUntil(() => assigned[0])
   equal([run, input], [id, { to: 'ann' }])
   is(await context.applications.renew(claim(id, token - 1)), null)
 
@@ -461,7 +460,7 @@ test('an application performs a run', async (context) => {
   ok(lease !== null && lease.leaseMs > 0 && !lease.isStopped)
   is(context.applications.end(claim(id, token), { ok: true, output: 'sent' }), true)
 
-  const { status, text } = await ended(context, id)
+  const { status, text } = await waitForResult(context, id)
   equal([status, text], ['succeeded', 'sent'])
   is(context.applications.end(claim(id, token), { ok: true }), false)
 
@@ -470,7 +469,7 @@ test('an application performs a run', async (context) => {
 
 test('requests, commands and handlers receive the same alert, without control characters', async (context) => {
   const { replica } = context
-  const { given, disconnect } = connect(context)
+  const { assigned, disconnect } = connect(context)
   const put = (name: string, spec: JobSpec) => replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
   const alert = { after: 'a/b', on: 'broken', retries: 0 } as const
   const variables = ['HOST', 'OUTPUT', 'LINK', 'TEXT'].map((name) => `$QUORATE_CAUSE_${name}`).join('|')
@@ -478,21 +477,21 @@ test('requests, commands and handlers receive the same alert, without control ch
   await put('a/b', { handler: 'mail' })
   await put('by-command', { ...alert, command: `printf %s "${variables}"` })
   await put('by-handler', { ...alert, handler: 'mail' })
+
   const run = replica.state.lastRun + 1
   const { body } = await withServer(200, async (url) => {
     await put('by-request', { ...alert, request: { url } })
     await replica.submit.run({ name: 'a/b', by: 'ann' })
-    const { token } = await waitUntil(() => given[0])
+    const { token } = await waitUntil(() => assigned[0])
     await context.applications.renew(claim(run, token))
 
     // The message is cut after 1,000 code units, within its last character.
     const message = `${'\0'.repeat(992)}"Full"!😀`
     context.applications.end(claim(run, token), { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
-    const handled = await waitUntil(() => given[1])
+    const handled = await waitUntil(() => assigned[1])
     context.applications.end(claim(handled.run, handled.token), { ok: true })
     await waitUntil(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
   })
-
   disconnect()
 
   const [host, output, link] = [hostname(), 'red é\n', `https://proxy.example/quorate/#/jobs/a%2Fb/${run}`]
@@ -510,14 +509,14 @@ test('requests, commands and handlers receive the same alert, without control ch
     text,
   }
 
-  equal([JSON.parse(body).text, JSON.parse(body).cause, given[1]?.cause], [text, cause, cause])
-  is(printed(context, run + 1), [host, output, link, text].join('|'))
+  equal([JSON.parse(body).text, JSON.parse(body).cause, assigned[1]?.cause], [text, cause, cause])
+  is(readOutput(context, run + 1), [host, output, link, text].join('|'))
 })
 
 test('an application is asked to stop, and its last output is kept', async (context) => {
-  const { given, stopped, disconnect } = connect(context)
+  const { assigned, stopped, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail' })
-  const { token } = await waitUntil(() => given[0])
+  const { token } = await waitUntil(() => assigned[0])
 
   await context.applications.renew(claim(id, token))
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
@@ -525,51 +524,52 @@ test('an application is asked to stop, and its last output is kept', async (cont
   is((await context.applications.renew(claim(id, token)))?.isStopped, true)
 
   context.applications.end(claim(id, token), { ok: false, output: 'cleaned up' })
-  const { status, text } = await ended(context, id)
+  const { status, text } = await waitForResult(context, id)
   equal([status, text], ['stopped', 'cleaned up'])
 
   disconnect()
 })
 
-test('the run of a silent application is lost', async (context) => {
-  const { given, disconnect } = connect(context)
+test('a run is lost if its application stops responding', async (context) => {
+  const { assigned, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', whenLost: 'fail' })
-  const { token } = await waitUntil(() => given[0])
+  const { token } = await waitUntil(() => assigned[0])
 
   await context.applications.renew(claim(id, token))
-  const { status, message } = await ended(context, id)
+  const { status, message } = await waitForResult(context, id)
 
   equal([status, message], ['lost', 'The application that performed the run does not respond'])
 
   disconnect()
 })
 
-test('a run that an application never began goes to another application, even with `whenLost: fail`', async (context) => {
+test('a run that an application never started goes to another application, even with `whenLost: fail`', async (context) => {
   const silent = connect(context)
   const other = connect(context)
 
   // The timeout expires before the lease of the silent application. The run must not count as timed out.
   const id = await start(context, { handler: 'mail', whenLost: 'fail', timeout: '1s' })
-  const { token } = await waitUntil(() => other.given[0])
-  equal([silent.given.length, find(context, id).attempt], [1, 2])
+  const { token } = await waitUntil(() => other.assigned[0])
+  equal([silent.assigned.length, getRun(context, id).attempt], [1, 2])
 
   context.applications.end(claim(id, token), { ok: true })
-  is((await ended(context, id)).status, 'succeeded')
+  is((await waitForResult(context, id)).status, 'succeeded')
 
   silent.disconnect()
   other.disconnect()
 })
 
-test('if a handler ignores the timeout, its run ends when the lease of its application expires', async (context) => {
-  const { given, disconnect } = connect(context)
+test("if a handler ignores the timeout, its run times out when the application's lease expires", async (context) => {
+  const { assigned, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', timeout: '300ms' })
-  const { token } = await waitUntil(() => given[0])
-  const askedMs = performance.now()
-  const lease = await context.applications.renew(claim(id, token))
-  const leaseEndMs = askedMs + (lease?.leaseMs as number)
-  const renewals = setInterval(() => context.applications.renew(claim(id, token)), 100)
-  const { status, message } = await ended(context, id)
+  const { token } = await waitUntil(() => assigned[0])
 
+  const renewedMs = performance.now()
+  const lease = await context.applications.renew(claim(id, token))
+  const leaseEndMs = renewedMs + (lease?.leaseMs as number)
+
+  const renewals = setInterval(() => context.applications.renew(claim(id, token)), 100)
+  const { status, message } = await waitForResult(context, id)
   clearInterval(renewals)
 
   ok(performance.now() >= leaseEndMs)
@@ -578,27 +578,26 @@ test('if a handler ignores the timeout, its run ends when the lease of its appli
   disconnect()
 })
 
-test('a run is replaced only after the lease of its silent application has ended', async (context) => {
-  const { given, disconnect } = connect(context)
+test("a run is replaced only after its unresponsive application's lease expires", async (context) => {
+  const { assigned, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', overlap: 'replace' })
-  const { job, token } = await waitUntil(() => given[0])
-  const askedMs = performance.now()
+  const { job, token } = await waitUntil(() => assigned[0])
+  const renewedMs = performance.now()
   const lease = await context.applications.renew(claim(id, token))
-  const leaseEndMs = askedMs + (lease?.leaseMs as number)
+  const leaseEndMs = renewedMs + (lease?.leaseMs as number)
 
   await context.replica.submit.run({ name: job, by: 'ann' })
-  const next = await waitUntil(() => given[1])
-  const begunMs = performance.now()
+  const next = await waitUntil(() => assigned[1])
+  const startedMs = performance.now()
   context.applications.end(claim(next.run, next.token), { ok: true })
-  await ended(context, next.run)
+  await waitForResult(context, next.run)
   disconnect()
 
-  ok(begunMs >= leaseEndMs)
+  ok(startedMs >= leaseEndMs)
 })
 
 test('an application keeps its run if the group is slow to confirm the start', async () => {
   const applications = new Applications({ arePermitted: true, handlersMax: () => 1, onHandlersChange() {} })
-
   applications.connect(ann, ['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
 
@@ -621,39 +620,39 @@ test('an application keeps its run if the group is slow to confirm the start', a
   is((await result).ok, true)
 })
 
-test('a run that loses its lock counts as lost, even if it ends after its timeout', async (context) => {
-  const { given, disconnect } = connect(context)
+test('a run that loses its lock counts as lost, even if it finishes after its timeout', async (context) => {
+  const { assigned, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', lock: 'disk', timeout: '1s', whenLost: 'fail' })
-  const { token } = await waitUntil(() => given[0])
+  const { token } = await waitUntil(() => assigned[0])
 
   await context.applications.renew(claim(id, token))
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   await sleep(1_000)
   context.applications.end(claim(id, token), { ok: false })
 
-  is((await ended(context, id)).status, 'lost')
+  is((await waitForResult(context, id)).status, 'lost')
 
   disconnect()
 })
 
-test('a run is not lost if its application leaves before the run begins', async (context) => {
+test('a run is not lost if its application disconnects before the run starts', async (context) => {
   const { disconnect } = connect(context)
   let unlock = (): void => {}
-
   context.lockFreed = new Promise((resolve) => {
     unlock = resolve
   })
+
   const id = await start(context, { handler: 'mail', lock: 'mail', whenLost: 'fail' })
   await waitUntil(() => context.locks.has('mail'))
   disconnect()
   unlock()
-  await waitUntil(() => find(context, id).attempt === 2 || find(context, id).endedMs !== null)
-  is(find(context, id).endedMs, null)
+  await waitUntil(() => getRun(context, id).attempt === 2 || getRun(context, id).endedMs !== null)
+  is(getRun(context, id).endedMs, null)
 
-  const { given, disconnect: leave } = connect(context)
-  const { token } = await waitUntil(() => given[0])
+  const { assigned, disconnect: leave } = connect(context)
+  const { token } = await waitUntil(() => assigned[0])
   context.applications.end(claim(id, token), { ok: true })
-  is((await ended(context, id)).status, 'succeeded')
+  is((await waitForResult(context, id)).status, 'succeeded')
 
   leave()
 })

@@ -3,7 +3,7 @@ import { equal, is } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'
 import { findLastRuns } from './last-runs.ts'
 
-/** Lets an hour pass, and ends the new runs. The run on node 1 fails, succeeds, or does not end. */
+/** Advances an hour and finishes the new runs. The run on node 1 fails, succeeds or keeps running. */
 function passHour(jobs: Jobs, onNode1: 'fail' | 'end' | null): void {
   jobs.pass('1h')
   for (const { id, target } of jobs.runs().filter(({ status }) => status === 'waiting')) {
@@ -18,10 +18,10 @@ function summarize(jobs: Jobs): unknown {
   return [last?.status, recent.map(({ status }) => status)]
 }
 
-test('a job for every node counts as failed if it has failed on one of them', () => {
+test('a job on every node counts as failed if it failed on any node', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
+
   passHour(jobs, 'fail')
   passHour(jobs, 'fail')
   equal(summarize(jobs), ['failed', ['failed', 'failed']])
@@ -34,23 +34,22 @@ test('a job for every node counts as failed if it has failed on one of them', ()
 
 test('later successes on other nodes do not hide a slow run that fails', () => {
   const jobs = new Jobs()
-
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
+
   for (const _ of [1, 2, 3]) passHour(jobs, null)
   jobs.fail(1)
 
   equal(summarize(jobs), ['failed', ['failed', 'succeeded', 'succeeded']])
 })
 
-test('a job for any node shows its newest run', () => {
+test('a single-node job shows its newest run', () => {
   const jobs = new Jobs()
-
   jobs.put('a', {})
 
-  for (const end of ['fail', 'end'] as const) {
+  for (const finish of ['fail', 'end'] as const) {
     const [run = 0] = jobs.run('a')
     jobs.begin(run)
-    jobs[end](run)
+    jobs[finish](run)
   }
 
   equal(summarize(jobs), ['succeeded', ['failed', 'succeeded']])

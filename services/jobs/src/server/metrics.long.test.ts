@@ -1,11 +1,11 @@
-// The series that name a job.
+// Per-job metrics.
 
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { measuredJobsMax } from './metrics.ts'
 import { type Context, headers, openJobs } from './service.test-support.ts'
 
-const test = suite<Context>('metrics of each job')
+const test = suite<Context>('per-job metrics')
 test.before(async (context) => void Object.assign(context, await openJobs({ insecure: false })))
 
 test.after(async ({ client, stranger, group }) => {
@@ -24,11 +24,11 @@ async function scrape({ group }: Context, { authorization } = headers): Promise<
   )
 }
 
-test('a job has the time of its last success, and the duration of its last run', async (context) => {
+test('each job reports the time of its last success and the duration of its last run', async (context) => {
   const { client } = context
-
   await client.put('shop/report', { command: 'sleep 0.05' })
   await client.put('bank/audit', { command: 'true' })
+
   const [id = 0] = await client.run('shop/report')
   for await (const _ of client.follow(id));
   const { startedMs = null, endedMs = null } = (await client.getRun(id)) ?? {}
@@ -42,7 +42,7 @@ test('a job has the time of its last success, and the duration of its last run',
   })
 })
 
-test('a token sees only the jobs of its prefixes, and nobody sees a name without a token', async (context) => {
+test("job names are visible only with a token, and only under that token's prefixes", async (context) => {
   const { group } = context
 
   const token = await group.createToken('bank', { role: 'reader', prefixes: { jobs: ['bank/'] } })
@@ -59,7 +59,7 @@ test('a token sees only the jobs of its prefixes, and nobody sees a name without
 test('jobs beyond the limit are only counted', async (context) => {
   for (let count = 0; count < measuredJobsMax; count += 20) {
     await Promise.all(
-      Array.from({ length: 20 }, (_, at) => context.client.put(`a/${count + at}`, { command: 'true' })),
+      Array.from({ length: 20 }, (_, index) => context.client.put(`a/${count + index}`, { command: 'true' })),
     )
   }
 

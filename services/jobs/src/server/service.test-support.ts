@@ -1,4 +1,4 @@
-// Three nodes of the job service in this process, which run real commands.
+// Runs the job service on three in-process nodes, which execute real commands.
 
 import { JobClient } from '@quorate/client'
 import { DevGroup, type DevOptions } from '@quorate/server'
@@ -16,7 +16,7 @@ export interface Context {
 }
 
 /** The deadline is long, so that requests do not fail just because the host is slow. */
-const patient = { log: null, limits: { deadlineMs: 60_000 } }
+const defaultOptions = { log: null, limits: { deadlineMs: 60_000 } }
 
 const token = 'secret'
 export const headers = { authorization: `Bearer ${token}` }
@@ -24,8 +24,9 @@ export const headers = { authorization: `Bearer ${token}` }
 /** Opens the nodes. Only the first two run jobs with handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const service = jobService(({ nodeid }) => ({ kinds: nodeid === 3 ? ['command'] : ['command', 'handler'] }))
-  const group = await DevGroup.open(service, { ...patient, ...options })
+  const group = await DevGroup.open(service, { ...defaultOptions, ...options })
   await group.createToken('ann', { role: 'operator', token })
+
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
   const open = (options: { token?: string }) => new JobClient({ urls, responseTimeoutMs: 60_000, ...options })
   return { group, client: open({ token }), stranger: open({}) }

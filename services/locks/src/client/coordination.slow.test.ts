@@ -1,4 +1,4 @@
-// Elections, fences, and what others see of a lock.
+// Elections, fencing, and listing and watching locks.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
@@ -12,11 +12,11 @@ const test = clientSuite('client coordination')
 test('observers of an election see each leader, and each change of its value', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   const observed = context.client.observe('scheduler')
-
   const next = async (): Promise<string | null | undefined> => {
     const { value } = await observed.next()
     return value === null ? null : value?.value
   }
+
   is(await next(), null)
 
   const first = await a.campaign('scheduler', 'at a')
@@ -42,8 +42,8 @@ test('observers of an election see each leader, and each change of its value', a
 test('a fence and the service both reject the token of a former holder', async (context) => {
   const [a] = (await openSessions(context, 1)) as [Session]
   const first = await a.acquire('file')
-
   const second = a.acquire('file')
+
   is(await context.client.validate('file', first.token), true)
 
   await context.client.forceRelease('file')
@@ -51,7 +51,7 @@ test('a fence and the service both reject the token of a former holder', async (
   is(await context.client.validate('file', first.token), false)
 
   const fence = new Fence()
-  for (const given of [first.token, token, token]) fence.check('file', given)
+  for (const validToken of [first.token, token, token]) fence.check('file', validToken)
   throws(
     () => fence.check('file', first.token),
     (error: unknown) => error instanceof ServiceError && error.code === 'stale-token',
@@ -65,12 +65,12 @@ test('a fence and the service both reject the token of a former holder', async (
   )
 })
 
-test('a list of locks is sorted by name, and each change of a watched lock is seen', async (context) => {
+test('locks are listed in name order, and a watch reports every change', async (context) => {
   const { client } = context
   const [a] = (await openSessions(context, 1)) as [Session]
   const names = Array.from({ length: 120 }, (_, i) => `seen/${String(i).padStart(3, '0')}`)
-
   await Promise.all(names.map((name) => a.acquire(shared(name))))
+
   const listed: string[] = []
   for await (const { lock } of client.list('seen/')) listed.push(lock)
   equal(listed, names)
@@ -86,12 +86,12 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
   await a.acquire(shared('seen/115'))
   equal(await next(), ['seen/115', 2])
 
-  const ended = watched.next().catch((error) => error)
+  const aborted = watched.next().catch((error) => error)
   controller.abort('enough')
-  is(await ended, 'enough')
+  is(await aborted, 'enough')
 })
 
-test('a watch shows values and releases as `get` does', async (context) => {
+test('a watch reports the same values and releases as `get`', async (context) => {
   const { client } = context
   const [a] = (await openSessions(context, 1)) as [Session]
   const lock = await a.acquire('shown')
@@ -116,25 +116,25 @@ test('a watch does not fall behind if a lock changes faster than the client can 
   const format = (lock: string, index: number): string =>
     `${eventText('change', { key: lock, after: { lock } })}id: ${index}\n${eventText('position', {})}`
   const paths: unknown[] = []
-  await using site = createStandIn((request, response) => {
+  await using server = createStandIn((request, response) => {
     paths.push(request.url)
     response.setHeader('content-type', 'text/event-stream')
     response.write(changes.map(format).join(''))
   })
 
   await using client = new LockClient({
-    urls: [`http://127.0.0.1:${await listen(site, 0)}`],
+    urls: [`http://127.0.0.1:${await listen(server, 0)}`],
     webSocket: false,
   })
-  let looks = 0
 
+  let updates = 0
   for await (const { lock } of client.watch('')) {
-    looks += 1
+    updates += 1
     if (lock === 'quiet') break
     await turn()
   }
 
-  ok(looks < 50, `${looks} looks`)
+  ok(updates < 50, `${updates} looks`)
   equal(paths, ['/watches/locks/locks'])
 })
 

@@ -1,4 +1,4 @@
-// How a client knows that its session has ended, without asking the service.
+// A client detects that its session has expired without asking the service.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -28,13 +28,10 @@ test('the signals of a session and its lock fire after a pause, even if they wer
   })
   const session = await client.openSession()
   const { signal } = await session.acquire('x')
-
   const released = await session.acquire('x')
-
   is(signal.aborted, false)
 
   performance.now = () => now.call(performance) + 60_000
-
   try {
     equal([signal.aborted, signal.reason?.code], [true, 'session-ended'])
     await released.release()
@@ -45,28 +42,30 @@ test('the signals of a session and its lock fire after a pause, even if they wer
   }
 })
 
-test('a session follows the default lifetime, keeps what it was granted, and warns if it asks for less', async () => {
+test('a session follows the default TTL, never has its lease shortened, and warns about a short TTL', async () => {
   const nodes = await Nodes.open()
   const warnings: string[] = []
   const client = new LockClient({
     urls: nodes.urls,
     responseTimeoutMs: 60_000,
-    warn: (text) => warnings.push(text),
+    warn: (warning) => warnings.push(warning),
   })
-  const reload = async (ms: number): Promise<void> => {
+  const setFailureDetection = async (ms: number): Promise<void> => {
     nodes.network.setFailureDetection(3, ms)
     await waitUntil(() => nodes.replica(1).status.failureDetectionMs === ms)
   }
   const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
-  await reload(8_000)
+
+  await setFailureDetection(8_000)
   const usual = await client.openSession()
   const fixed = await client.openSession({ ttlMs: 40_000 })
   equal([usual.ttlMs, usual.graceMs, warnings], [27_000, 5_000, []])
 
-  await reload(24_000)
+  await setFailureDetection(24_000)
   const longer = await renew(usual)
   equal([longer.ttlMs, (await renew(fixed)).ttlMs], [67_000, 40_000])
-  await reload(8_000)
+
+  await setFailureDetection(8_000)
   const shorter = await renew(usual)
   is(shorter.ttlMs, 27_000)
   ok(shorter.expiresAtMs >= longer.expiresAtMs)
@@ -78,11 +77,12 @@ test('a session follows the default lifetime, keeps what it was granted, and war
   match(warnings[0] as string, /ttl of 20 s, the death of any host .* about 8 s .* 27 s/)
   match(warnings[1] as string, 'a grace of 10 s')
   is((await nodes.submit('openSession', { ttlMs: 20_000 })).body.warning, warnings[0])
+
   await client.close()
   await nodes.close()
 })
 
-test('a client that was paused until its lease had ended does not renew the session', async () => {
+test('a client that was paused past its lease does not renew the session', async () => {
   const { now } = performance
   const urls: string[] = []
   const server = createStandIn(({ url = '' }, response) => {
@@ -96,7 +96,6 @@ test('a client that was paused until its lease had ended does not renew the sess
   const { signal } = await client.openSession()
 
   performance.now = () => now.call(performance) + 60_000
-
   try {
     if (!signal.aborted) await once(signal, 'abort')
   } finally {
@@ -110,12 +109,12 @@ test('a client that was paused until its lease had ended does not renew the sess
   server.close()
 })
 
-test('`acquire` fails if the client was paused until its lease had ended, even if the lock was granted', async () => {
+test('`acquire` fails if the client was paused past its lease, even if the lock was granted', async () => {
   const { now } = performance
   const server = createStandIn(({ url = '' }, response) => {
     const isGrant = url.includes('/acquire')
 
-    // Simulates the pause: the clock jumps ahead. The answer then arrives before the timer of the lease runs.
+    // Simulates the pause by advancing the clock, so that the response arrives before the lease timer fires.
     if (isGrant) performance.now = () => now.call(performance) + 60_000
     const body = isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }
     response.end(JSON.stringify({ result: body }))
@@ -135,8 +134,7 @@ test('`acquire` fails if the client was paused until its lease had ended, even i
   }
 })
 
-// Fencing protects against a holder that is paused (SIGSTOP) until its session has expired, and then
-// continues.
+// Fencing protects against a holder that is paused (SIGSTOP) until its session expires, and then resumes.
 
 const application = fileURLToPath(new URL('./lock-holder.test-support.ts', import.meta.url))
 
@@ -145,11 +143,12 @@ interface HolderReport {
   readonly isLost: boolean
 }
 
-test('when a paused holder continues, its signal has already fired, and a fence refuses its token', async () => {
+test('when a paused holder resumes, its signal has already fired and a fence rejects its token', async () => {
   const nodes = await Nodes.open()
   const { urls } = nodes
   const paused = fork(application, urls)
   const nextReport = async (): Promise<HolderReport> => (await once(paused, 'message'))[0]
+
   const { token, isLost } = await nextReport()
   const fence = new Fence()
   fence.check('file', token)
@@ -161,12 +160,13 @@ test('when a paused holder continues, its signal has already fired, and a fence 
   const lock = await session.acquire('file')
   fence.check('file', lock.token)
 
-  // This is the first message that the paused process reads when it continues.
+  // This is the first message that the paused process reads when it resumes.
   paused.send('write')
   paused.kill('SIGCONT')
   const later = await nextReport()
   equal([isLost, later], [false, { token, isLost: true }])
   throws(() => fence.check('file', later.token), /is outdated/)
+
   paused.kill('SIGKILL')
   await once(paused, 'exit')
   await client.close()

@@ -5,7 +5,7 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 
 for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies (keyof Lock)[]) {
-  test(`${String(method)} is repeated if a node rejects it`, async () => {
+  test(`${String(method)} is retried if a node rejects it`, async () => {
     let releases = 0
     const server = createStandIn(({ url = '' }, response) => {
       const result = url.includes('/acquire')
@@ -23,6 +23,7 @@ for (const method of ['release', Symbol.asyncDispose, Symbol.dispose] satisfies 
       responseTimeoutMs: 60_000,
     })
     const lock = await (await client.openSession()).acquire('x')
+
     await Promise.allSettled([lock[method]()])
     await waitUntil(() => releases === 2)
   })

@@ -8,8 +8,8 @@ import { type ClientContext, clientSuite, openSessions, timeouts } from './clien
 const test = clientSuite('client sessions')
 
 /** Returns the error of a call that must fail. */
-const rejection = async (act: Promise<unknown>): Promise<ServiceError> => {
-  const error = await act.then(
+const rejection = async (call: Promise<unknown>): Promise<ServiceError> => {
+  const error = await call.then(
     () => null,
     (reason: unknown) => reason,
   )
@@ -29,7 +29,6 @@ test('a lock is released at the end of its block, and the next holder gets a hig
 
   {
     await using lock = await a.acquire('reports/daily')
-
     first = lock.token
     is(await b.tryAcquire('reports/daily'), null)
 
@@ -43,19 +42,19 @@ test('a lock is released at the end of its block, and the next holder gets a hig
 
 test('tasks of the same session exclude each other', async (context) => {
   const [session] = (await openSessions(context, 1)) as [Session]
-  let inside = 0
-  let most = 0
+  let holders = 0
+  let holdersMax = 0
 
   await Promise.all(
     Array.from({ length: 20 }, async () => {
       await using _ = await session.acquire('tasks')
-      most = Math.max(most, ++inside)
+      holdersMax = Math.max(holdersMax, ++holders)
       await session.tryAcquire('another')
-      inside -= 1
+      holders -= 1
     }),
   )
 
-  is(most, 1)
+  is(holdersMax, 1)
 })
 
 test('a request may combine exclusive and shared locks and permits', async (context) => {
@@ -77,10 +76,10 @@ test('a request leaves the queue when it times out or its signal fires', async (
 
   const controller = new AbortController()
   const reason = new Error('enough')
-  const waits = b.acquire('busy', { signal: controller.signal })
+  const waiting = b.acquire('busy', { signal: controller.signal })
   await untilWaiting(context, 'busy')
   controller.abort(reason)
-  is(await waits.catch((error) => error), reason)
+  is(await waiting.catch((error) => error), reason)
 
   await untilWaiting(context, 'busy', 0)
   await held.release()
@@ -96,13 +95,13 @@ test('a call with an aborted signal acquires nothing', async (context) => {
 test('many calls can share a signal without a warning', async (context) => {
   const [session] = (await openSessions(context, 1)) as [Session]
   const warnings: Error[] = []
-  const note = (warning: Error): void => void warnings.push(warning)
+  const recordWarning = (warning: Error): void => void warnings.push(warning)
 
-  process.on('warning', note)
+  process.on('warning', recordWarning)
   const { signal } = new AbortController()
   const names = Array.from({ length: 20 }, (_, i) => `signal ${i}`)
   await Promise.all(names.map((name) => session.acquire(name, { signal })))
-  process.off('warning', note)
+  process.off('warning', recordWarning)
 
   equal(warnings, [])
 })
@@ -117,7 +116,7 @@ test('an owner can reenter its lock, but never waits for itself', async (context
   is((await rejection(a.acquire('y', { owner }))).code, 'upgrade-rejected')
 
   await b.acquire('z', { owner })
-  const waits = b.acquire('x', { owner })
+  const waiting = b.acquire('x', { owner })
   await untilWaiting(context, 'x')
   const { code, details, outcome } = await rejection(a.acquire('z', { owner }))
   equal([code, outcome], ['deadlock', 'unapplied'])
@@ -130,7 +129,7 @@ test('an owner can reenter its lock, but never waits for itself', async (context
   )
 
   await a.close()
-  await waits
+  await waiting
 })
 
 test("when an operator takes a lock away, only that lock's signal fires", async (context) => {
@@ -146,16 +145,16 @@ test("when an operator takes a lock away, only that lock's signal fires", async 
   is(kept.signal.aborted, false)
 })
 
-test('when a session ends, its locks and its waiting calls are notified', async (context) => {
+test('ending a session notifies its locks and its waiting calls', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
-
   await b.acquire('waited for')
   const lock = await a.acquire('held')
-  const waits = rejection(a.acquire('waited for'))
+  const waiting = rejection(a.acquire('waited for'))
   await untilWaiting(context, 'waited for')
+
   await context.nodes.submit('endSession', { session: a.id })
 
-  is((await waits).code, 'session-ended')
+  is((await waiting).code, 'session-ended')
   is(lock.signal.reason.code, 'session-ended')
   is((await rejection(a.acquire('another'))).code, 'session-ended')
 
@@ -164,7 +163,7 @@ test('when a session ends, its locks and its waiting calls are notified', async 
   await a.close()
 })
 
-test('others see the value of a holder and the named values of a lock', async (context) => {
+test("other clients see a holder's value and a lock's named values", async (context) => {
   const [a] = (await openSessions(context, 1)) as [Session]
   await using lock = await a.acquire('told', { value: 'first' })
 
@@ -201,7 +200,7 @@ test('a client releases all locks even if it and its sessions are closed at the 
   await Promise.all(closed)
 })
 
-test('closing a client ends its waits, and nothing is sent afterwards', async ({ urls }) => {
+test('closing a client cancels its waits, and nothing is sent afterwards', async ({ urls }) => {
   const client = new LockClient({ urls })
 
   const leaders = client.observe('nobody leads')

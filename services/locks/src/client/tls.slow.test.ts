@@ -28,18 +28,20 @@ test('a client sends its token only to a node whose certificate it trusts', asyn
   await node.service.identities.addToken('ann', 'secret', { role: 'client' })
   const ca = readFileSync(paths.cert)
 
-  const failure = async (options: {
+  const tryOpenSession = async (options: {
     readonly ca?: Buffer
     readonly token?: string
   }): Promise<ServiceError> => {
     await using client = new LockClient({ urls, ...timeouts, deadlineMs: 0, ...options })
     return await client.openSession().catch((error) => error)
   }
+
   equal(
-    [(await failure({ ca })).code, (await failure({ ca, token: 'other' })).code],
+    [(await tryOpenSession({ ca })).code, (await tryOpenSession({ ca, token: 'other' })).code],
     ['unauthorized', 'unauthorized'],
   )
-  const untrusted = await failure({ token: 'secret' })
+
+  const untrusted = await tryOpenSession({ token: 'secret' })
   equal([untrusted.code, untrusted.outcome], ['unavailable', 'unapplied'])
   match(untrusted.message, 'self-signed certificate')
 
@@ -47,6 +49,7 @@ test('a client sends its token only to a node whose certificate it trusts', asyn
   const session = await client.openSession()
   match(session.id, /^ann:/)
   is((await client.forceRelease('x').catch((error) => error)).code, 'forbidden')
+
   await client.close()
   await node.close()
   rmSync(folder, { recursive: true })

@@ -1,4 +1,4 @@
-// Requests for locks: who gets them, who waits, and what is refused.
+// Granting, queuing and rejecting lock requests.
 
 import type { Rejection } from '@quorate/core'
 import { suite } from 'uvu'
@@ -24,7 +24,7 @@ import { requestKey, type Want } from './state.ts'
 
 const test = suite('acquiring')
 
-/** Requests locks that must be granted at once. Returns the token of the first one. */
+/** Requests locks that must be granted immediately. Returns the first lock's token. */
 const acquire = (stage: Stage, session: string, want: Want | Want[], options = {}): number => {
   const status = ask(stage, session, want, options)
   if (status.status !== 'granted') throw new Error(`${session}: ${status.status}`)
@@ -35,25 +35,27 @@ const acquire = (stage: Stage, session: string, want: Want | Want[], options = {
 const enqueue = (stage: Stage, session: string, want: Want | Want[], options = {}): void =>
   is(ask(stage, session, want, options).status, 'waiting')
 
-test('a lock has one holder at a time, and the others get it in the order in which they came', () => {
+test('a lock has one holder at a time, and waiters get it in arrival order', () => {
   const stage = stageOf('a', 'b', 'c')
 
   acquire(stage, 'a', exclusive('x'))
   enqueue(stage, 'c', exclusive('x'))
   enqueue(stage, 'b', exclusive('x'))
-
   equal(holders(stage, 'x'), ['a'])
   equal(waiters(stage, 'x'), ['c', 'b'])
+
   ok(release(stage, 'a'))
   equal(holders(stage, 'x'), ['c'])
+
   ok(release(stage, 'c'))
   equal(holders(stage, 'x'), ['b'])
+
   ok(release(stage, 'b'))
   is(stage.state.locks.size, 0)
   is(stage.state.requests.size, 0)
 })
 
-test('`sinceMs` is the time at which a request began to wait, and later the time of its grant', () => {
+test('`sinceMs` is the time a request was queued, and later the time it was granted', () => {
   const stage = stageOf('a', 'b')
   const sinceOf = (session: string) => stage.state.requests.get(requestKey(session, session))?.sinceMs
 
@@ -68,7 +70,7 @@ test('`sinceMs` is the time at which a request began to wait, and later the time
   is(sinceOf('b'), start + 30)
 })
 
-test('tokens grow even if the record of the lock was deleted in between', () => {
+test("tokens increase even if the lock's record was deleted in between", () => {
   const stage = stageOf('a')
   const tokens: number[] = []
 
@@ -84,7 +86,7 @@ test('tokens grow even if the record of the lock was deleted in between', () => 
   )
 })
 
-test('tokens grow even if all nodes have ended and the state is lost', () => {
+test('tokens increase even if all nodes stop and the state is lost', () => {
   const before = stageOf('a')
   const last = [1, 2, 3]
     .map((id) => acquire(before, 'a', exclusive(`${id}`), { id: `${id}` }))
@@ -95,13 +97,13 @@ test('tokens grow even if all nodes have ended and the state is lost', () => {
   ok(acquire(after, 'a', exclusive('x')) > last)
 })
 
-test('an exclusive request waits for all that share the lock, and later shared requests wait for the exclusive one', () => {
+test('an exclusive request waits for all shared holders, and blocks later shared requests', () => {
   const stage = stageOf('a', 'b', 'c', 'd')
-
   acquire(stage, 'a', shared('x'))
   acquire(stage, 'b', shared('x'))
   enqueue(stage, 'c', exclusive('x'))
   enqueue(stage, 'd', shared('x'))
+
   release(stage, 'a')
   equal(holders(stage, 'x'), ['b'])
 
@@ -112,12 +114,12 @@ test('an exclusive request waits for all that share the lock, and later shared r
   equal(holders(stage, 'x'), ['d'])
 })
 
-test('shared requests that stand next to each other in the queue are granted in one step', () => {
+test('adjacent shared requests in the queue are granted in one step', () => {
   const stage = stageOf('a', 'b', 'c', 'd')
-
   acquire(stage, 'a', exclusive('x'))
   for (const session of ['b', 'c', 'd']) enqueue(stage, session, shared('x'))
   stage.takeEvents()
+
   release(stage, 'a')
 
   const grants = eventsOf(stage, 'granted')
@@ -128,7 +130,7 @@ test('shared requests that stand next to each other in the queue are granted in 
   is(new Set(grants.map(({ tokens }) => tokens[0])).size, 3)
 })
 
-test('a semaphore grants its permits in the order of the requests', () => {
+test('a semaphore grants its permits in request order', () => {
   const stage = stageOf('a', 'b', 'c', 'd')
 
   acquire(stage, 'a', permits('s', 2, 3))
@@ -154,13 +156,13 @@ test('a request for several locks gets them in one step', () => {
   enqueue(stage, 'c', exclusive('y'))
   release(stage, 'a')
   equal([holders(stage, 'x'), holders(stage, 'y')], [['b'], ['b']])
+
   ok(release(stage, 'b'))
   equal(holders(stage, 'y'), ['c'])
 })
 
-test('a cancelled request no longer keeps others from the locks that it waited for', () => {
+test('a cancelled request no longer blocks the locks that it waited for', () => {
   const stage = stageOf('a', 'b', 'c')
-
   acquire(stage, 'a', exclusive('x'))
   enqueue(stage, 'b', [exclusive('x'), exclusive('y')])
   enqueue(stage, 'c', exclusive('y'))
@@ -171,7 +173,6 @@ test('a cancelled request no longer keeps others from the locks that it waited f
 
 test('a request with waitMs 0 does not enter the queue of a lock that is held', () => {
   const stage = stageOf('a', 'b')
-
   acquire(stage, 'a', exclusive('x'))
 
   equal(ask(stage, 'b', exclusive('x'), { waitMs: 0 }), { status: 'none' })
@@ -180,11 +181,11 @@ test('a request with waitMs 0 does not enter the queue of a lock that is held', 
 
 test('a request that times out no longer blocks the requests after it', () => {
   const stage = stageOf('a', 'b', 'c')
-
   acquire(stage, 'a', shared('x'))
   enqueue(stage, 'b', exclusive('x'), { waitMs: 1000 })
   enqueue(stage, 'c', shared('x'))
   stage.takeEvents()
+
   stage.advance(999)
   equal(holders(stage, 'x'), ['a'])
 
@@ -197,16 +198,16 @@ test('a request that times out no longer blocks the requests after it', () => {
 
 test('a granted request does not time out later', () => {
   const stage = stageOf('a', 'b')
-
   acquire(stage, 'a', exclusive('x'))
   enqueue(stage, 'b', exclusive('x'), { waitMs: 1000 })
+
   release(stage, 'a')
   stage.advance(2000)
 
   equal(holders(stage, 'x'), ['b'])
 })
 
-test('a request that is sent again is the same request', () => {
+test('resending a request is idempotent', () => {
   const stage = stageOf('a', 'b')
 
   const token = acquire(stage, 'a', exclusive('x'))
@@ -215,14 +216,14 @@ test('a request that is sent again is the same request', () => {
   enqueue(stage, 'b', exclusive('x'))
   enqueue(stage, 'b', exclusive('x'))
   equal(waiters(stage, 'x'), ['b'])
+
   ok(release(stage, 'a'))
   ok(!release(stage, 'a'))
   equal(holders(stage, 'x'), ['b'])
 })
 
-test('the id of a request cannot be used for another request', () => {
+test('a request id cannot be reused for a different request', () => {
   const stage = stageOf('a')
-
   acquire(stage, 'a', permits('x', 1, 3))
 
   for (const [want, options] of [
@@ -253,13 +254,12 @@ test('an owner reenters its lock with the same token, and must release it once f
 test('an owner that holds a lock in both modes can still reenter it exclusively', () => {
   const stage = stageOf('a')
   const token = acquire(stage, 'a', exclusive('x'))
-
   acquire(stage, 'a', shared('x'), { id: 'reading', reentrant: true })
 
   is(acquire(stage, 'a', exclusive('x'), { id: 'again', reentrant: true }), token)
 })
 
-test('the cost of reentering a lock does not grow with its holders, or with the locks of the session', () => {
+test("the cost of reentering a lock does not grow with its holders or with the session's locks", () => {
   const stage = stageOf('a', 'b')
 
   for (let id = 0; id < 500; id++) {
@@ -293,7 +293,6 @@ test('another owner of the same session cannot reenter a lock', () => {
 
 test('an owner that shares a lock cannot get it exclusively as well', () => {
   const stage = stageOf('a')
-
   acquire(stage, 'a', shared('x'))
 
   for (const reentrant of [true, false]) {
@@ -301,7 +300,7 @@ test('an owner that shares a lock cannot get it exclusively as well', () => {
   }
 })
 
-test('requests of missing and expired sessions are refused', () => {
+test('requests from unknown or expired sessions are rejected', () => {
   const stage = stageOf('a')
 
   isRejected(() => ask(stage, 'nobody', exclusive('x')), 'session-ended')
@@ -310,10 +309,9 @@ test('requests of missing and expired sessions are refused', () => {
   isRejected(() => ask(stage, 'a', exclusive('x')), 'session-ended')
 })
 
-test('an invalid request is refused and changes nothing', () => {
+test('an invalid request is rejected and changes nothing', () => {
   const stage = stageOf('a')
-
-  const wrong: (Want | Want[])[] = [
+  const invalid: (Want | Want[])[] = [
     exclusive(''),
     exclusive('a\0b'),
     exclusive('half \ud83d'),
@@ -326,24 +324,26 @@ test('an invalid request is refused and changes nothing', () => {
     { mode: 'upgradable', lock: 'x' } as never,
   ]
 
-  for (const want of wrong) {
+  for (const want of invalid) {
     is(
       codeOf(() => ask(stage, 'a', want)),
       'bad-request',
       JSON.stringify(want),
     )
   }
+
   for (const options of [{ id: '' }, { waitMs: -1 }, { waitMs: Number.NaN }, { value: 'v'.repeat(9999) }]) {
     isRejected(() => ask(stage, 'a', exclusive('x'), options), 'bad-request')
   }
+
   is(stage.state.lastSequence, 0)
 })
 
-test('requests that would exceed the configured limits are refused', () => {
+test('requests that would exceed the configured limits are rejected', () => {
   const stage = stageOf('a', 'b', 'c')
   const { settings } = stage.state
-
   stage.submit.$settings({ ...settings, requestsPerSessionMax: 2, waitersPerLockMax: 1, locksMax: 3 })
+
   acquire(stage, 'a', exclusive('x'))
   acquire(stage, 'a', exclusive('y'), { id: '2' })
   isRejected(() => ask(stage, 'a', exclusive('z'), { id: '3' }), 'too-many-requests')
@@ -368,9 +368,8 @@ test("a session's record changes when it loses a lock, but not when it acquires 
   is(stage.state.sessions.changesSince(sessions).length, 1)
 })
 
-test('the data of a rejection names the lock', () => {
+test("a rejection's data names the lock", () => {
   const stage = stageOf('a')
-
   acquire(stage, 'a', shared('x'))
 
   throws(
@@ -379,7 +378,7 @@ test('the data of a rejection names the lock', () => {
   )
 })
 
-test('a late command is refused if its client has since used a higher `generation`', () => {
+test('a late command is rejected if its client has since used a higher `generation`', () => {
   const stage = stageOf('a')
   const name = { session: 'a', id: '1' }
 
@@ -388,7 +387,8 @@ test('a late command is refused if its client has since used a higher `generatio
 
   isRejected(() => ask(stage, 'a', exclusive('x'), name), 'superseded')
   equal(holders(stage, 'x'), [])
-  // A refused command changes nothing, so its generation does not count either.
+
+  // A rejected command changes nothing, so its generation does not count either.
   isRejected(() => ask(stage, 'a', permits('x', 2, 1), { ...name, generation: 2 }), 'bad-request')
   is(ask(stage, 'a', exclusive('x'), { ...name, generation: 1 }).status, 'granted')
   isRejected(() => stage.submit.release({ ...name, generation: 0.5 }), 'bad-request')

@@ -1,4 +1,4 @@
-// Limits of the memory that clients use on every node.
+// Limits on the memory that clients consume on every node.
 
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -27,25 +27,23 @@ function stageFor(...clients: string[]): Stage {
   return stage
 }
 
-/** Acquires locks with long names until one is refused. Returns how many were granted. */
+/** Acquires locks with long names until one is rejected. Returns how many were granted. */
 function fill(stage: Stage, session: string): number {
-  for (let taken = 0; ; taken++) {
-    const name = `${session} ${taken} `.padEnd(512, 'x')
-    const code = codeOf(() => ask(stage, session, exclusive(name), { id: `${taken}` }))
-
+  for (let granted = 0; ; granted++) {
+    const name = `${session} ${granted} `.padEnd(512, 'x')
+    const code = codeOf(() => ask(stage, session, exclusive(name), { id: `${granted}` }))
     if (code === null) continue
 
     is(code, 'too-many-bytes')
-
-    return taken
+    return granted
   }
 }
 
-test('a client that has used up its memory is refused, while others are served', () => {
+test('a client that has used up its memory is rejected, while other clients are served', () => {
   const stage = stageFor('a', 'b')
 
-  const taken = fill(stage, 'a')
-  ok(taken > 10 && taken < 100, `${taken}`)
+  const granted = fill(stage, 'a')
+  ok(granted > 10 && granted < 100, `${granted}`)
   is(ask(stage, 'b', exclusive('x')).status, 'granted')
 
   stage.submit.release({ session: 'a', id: '0' })
@@ -66,17 +64,17 @@ test('unknown and invalid fields of a request are not stored', () => {
   ])
 })
 
-test('the memory of all clients together is limited', () => {
+test('the total memory of all clients is limited', () => {
   const stage = stageFor('a', 'b', 'c')
 
-  const taken = ['a', 'b', 'c'].map((session) => fill(stage, session))
+  const granted = ['a', 'b', 'c'].map((session) => fill(stage, session))
 
-  equal(taken[0], taken[1])
-  ok((taken[2] as number) < (taken[0] as number))
+  equal(granted[0], granted[1])
+  ok((granted[2] as number) < (granted[0] as number))
   ok(stage.state.bytes <= bytesMax)
 })
 
-test('the memory of an ended session is free once its lock delays are over', () => {
+test("an expired session's memory is freed once its lock delays are over", () => {
   const stage = stageFor('a')
 
   fill(stage, 'a')
@@ -89,7 +87,7 @@ test('the memory of an ended session is free once its lock delays are over', () 
   is(stage.state.bytes, 0)
 })
 
-test('named values count as memory of the client that set them', () => {
+test('named values are charged to the client that set them', () => {
   const stage = stageFor('a', 'b')
   const { bytes } = stage.state
   const value = { lock: 'x', name: 'position', value: 'a'.repeat(4_000) }
@@ -112,7 +110,6 @@ test('named values count as memory of the client that set them', () => {
 
 test('a named value is rejected if its client has no memory left', () => {
   const stage = stageFor('a')
-
   ask(stage, 'a', exclusive('x'))
   fill(stage, 'a')
 
@@ -120,9 +117,8 @@ test('a named value is rejected if its client has no memory left', () => {
   isRejected(() => stage.submit.setValue({ ...value, session: 'a', id: 'a' }), 'too-many-bytes')
 })
 
-test('the value of a hold counts as memory', () => {
+test("a holder's value counts toward the memory limit", () => {
   const stage = stageFor('a')
-
   ask(stage, 'a', exclusive('x'))
   fill(stage, 'a')
 

@@ -1,4 +1,4 @@
-// Deadlocks: the request that would close a cycle of waits is refused.
+// Deadlocks: the request that would close a cycle of waits is rejected.
 
 import { MemoryNetwork, openReplica, Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -24,11 +24,8 @@ const test = suite('deadlocks')
 
 let lastId = 0
 
-/**
- * Sends a request with a new id. Returns the cycle for which it is refused, or `null` if it is granted or
- * waits.
- */
-function cycleOf(stage: Stage, session: string, wants: Want | Want[], options = {}): string[] | null {
+/** Sends a request with a new id. Returns the cycle that it would close, or `null` if it is accepted. */
+function tryRequest(stage: Stage, session: string, wants: Want | Want[], options = {}): string[] | null {
   try {
     ask(stage, session, wants, { id: `${++lastId}`, ...options })
     return null
@@ -43,47 +40,48 @@ function cycleOf(stage: Stage, session: string, wants: Want | Want[], options = 
 test("two sessions deadlock if each wants the other's lock", () => {
   const stage = stageOf('a', 'b')
 
-  is(cycleOf(stage, 'a', exclusive('x')), null)
-  is(cycleOf(stage, 'b', exclusive('y')), null)
-  is(cycleOf(stage, 'a', exclusive('y')), null)
-  equal(cycleOf(stage, 'b', exclusive('x')), ['b x', 'a y'])
+  is(tryRequest(stage, 'a', exclusive('x')), null)
+  is(tryRequest(stage, 'b', exclusive('y')), null)
+  is(tryRequest(stage, 'a', exclusive('y')), null)
+  equal(tryRequest(stage, 'b', exclusive('x')), ['b x', 'a y'])
 })
 
 /**
- * Each session holds the lock of its own name. All but the last one also wait for the next session's lock.
+ * Each session holds the lock named after it. All but the last one also wait for the next session's lock.
  */
-function ringOf(length: number): { readonly stage: Stage; readonly last: string } {
-  const names = Array.from({ length }, (_, place) => `s${place}`)
+function createRing(length: number): { readonly stage: Stage; readonly last: string } {
+  const names = Array.from({ length }, (_, index) => `s${index}`)
   const stage = stageOf(...names)
+
   for (const name of names) ask(stage, name, exclusive(name))
-  for (const [place, name] of names.slice(1).entries()) {
-    ask(stage, `s${place}`, exclusive(name), { id: 'next' })
+  for (const [index, name] of names.slice(1).entries()) {
+    ask(stage, `s${index}`, exclusive(name), { id: 'next' })
   }
 
   return { stage, last: `s${length - 1}` }
 }
 
 test('a deadlock is found if 50 sessions wait for each other in a ring', () => {
-  const { stage, last } = ringOf(50)
-  equal(cycleOf(stage, last, exclusive('s0'))?.slice(0, 2), ['s49 s0', 's0 s1'])
+  const { stage, last } = createRing(50)
+  equal(tryRequest(stage, last, exclusive('s0'))?.slice(0, 2), ['s49 s0', 's0 s1'])
 })
 
 test('the search and the report stay short even if the cycle is long', () => {
-  const short = ringOf(50)
+  const short = createRing(50)
 
   throws(
     () => ask(short.stage, short.last, exclusive('s0'), { id: 'next' }),
     (error: Rejection) => (error.data as { cycle: CycleStep[] }).cycle.length === 8,
   )
 
-  const long = ringOf(1_000)
-  ok(readsDuring(() => cycleOf(long.stage, long.last, exclusive('s0'))) < 5_000)
+  const long = createRing(1_000)
+  ok(readsDuring(() => tryRequest(long.stage, long.last, exclusive('s0'))) < 5_000)
 })
 
 test('commands in one log entry share a limit for deadlock searches, but short cycles are always found', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica = await openReplica({ machine: locks, group: 'locks', transport, voters: [1] })
-  const names = Array.from({ length: 600 }, (_, place) => `s${place}`)
+  const names = Array.from({ length: 600 }, (_, index) => `s${index}`)
   const acquire = (session: string, id: string, lock: string) =>
     replica.submit.acquire({
       session,
@@ -101,7 +99,7 @@ test('commands in one log entry share a limit for deadlock searches, but short c
   await Promise.all([...names, 'a', 'b'].map((name) => acquire(name, 'own', name)))
   await Promise.all([
     acquire('a', 'next', 'b'),
-    ...names.slice(1).map((name, at) => acquire(`s${at}`, 'next', name)),
+    ...names.slice(1).map((name, index) => acquire(`s${index}`, 'next', name)),
   ])
 
   // Commands that are submitted together are applied in one entry.
@@ -110,8 +108,10 @@ test('commands in one log entry share a limit for deadlock searches, but short c
     acquire('b', 'next', 'a'),
   ])
 
-  const refused = ring.filter((each) => each.status === 'rejected' && each.reason.code === 'too-many-waiters')
-  ok(refused.length > 80 && refused.length < 100, `${refused.length}`)
+  const rejected = ring.filter(
+    (result) => result.status === 'rejected' && result.reason.code === 'too-many-waiters',
+  )
+  ok(rejected.length > 80 && rejected.length < 100, `${rejected.length}`)
   is(short.status, 'deadlock')
 
   await replica.close()
@@ -130,75 +130,75 @@ test('a deadlock is found even if the session has many other owners', () => {
 test('a cycle can include a request that holds nothing, but is ahead of another one in a queue', () => {
   const stage = stageOf('a', 'b', 'c')
 
-  is(cycleOf(stage, 'a', shared('x')), null)
-  is(cycleOf(stage, 'b', exclusive('x')), null)
-  is(cycleOf(stage, 'c', shared('z')), null)
+  is(tryRequest(stage, 'a', shared('x')), null)
+  is(tryRequest(stage, 'b', exclusive('x')), null)
+  is(tryRequest(stage, 'c', shared('z')), null)
   // `c` could share `x` with `a`, but `b` came first.
-  is(cycleOf(stage, 'c', shared('x')), null)
-  equal(cycleOf(stage, 'a', exclusive('z')), ['a z', 'c x', 'b x'])
+  is(tryRequest(stage, 'c', shared('x')), null)
+  equal(tryRequest(stage, 'a', exclusive('z')), ['a z', 'c x', 'b x'])
 })
 
 test('an owner that wants its own lock deadlocks with itself, unless it may reenter', () => {
   const stage = stageOf('a')
 
-  is(cycleOf(stage, 'a', exclusive('x')), null)
-  equal(cycleOf(stage, 'a', exclusive('x')), ['a x'])
-  is(cycleOf(stage, 'a', exclusive('x'), { reentrant: true }), null)
-  is(cycleOf(stage, 'a', exclusive('x'), { detectDeadlock: false }), null)
+  is(tryRequest(stage, 'a', exclusive('x')), null)
+  equal(tryRequest(stage, 'a', exclusive('x')), ['a x'])
+  is(tryRequest(stage, 'a', exclusive('x'), { reentrant: true }), null)
+  is(tryRequest(stage, 'a', exclusive('x'), { detectDeadlock: false }), null)
 })
 
 test('owners of one session can deadlock with each other', () => {
   const stage = stageOf('a')
 
-  is(cycleOf(stage, 'a', exclusive('x'), { owner: '1' }), null)
-  is(cycleOf(stage, 'a', exclusive('y'), { owner: '2' }), null)
-  is(cycleOf(stage, 'a', exclusive('y'), { owner: '1' }), null)
-  equal(cycleOf(stage, 'a', exclusive('x'), { owner: '2' }), ['a2 x', 'a1 y'])
+  is(tryRequest(stage, 'a', exclusive('x'), { owner: '1' }), null)
+  is(tryRequest(stage, 'a', exclusive('y'), { owner: '2' }), null)
+  is(tryRequest(stage, 'a', exclusive('y'), { owner: '1' }), null)
+  equal(tryRequest(stage, 'a', exclusive('x'), { owner: '2' }), ['a2 x', 'a1 y'])
 })
 
 test('a request closes no cycle if its owner holds nothing', () => {
   const stage = stageOf('a', 'b')
 
-  is(cycleOf(stage, 'a', exclusive('x')), null)
-  is(cycleOf(stage, 'b', exclusive('x')), null)
-  is(cycleOf(stage, 'b', exclusive('x')), null)
+  is(tryRequest(stage, 'a', exclusive('x')), null)
+  is(tryRequest(stage, 'b', exclusive('x')), null)
+  is(tryRequest(stage, 'b', exclusive('x')), null)
 })
 
 test('requests for several locks can deadlock', () => {
   const stage = stageOf('a', 'b')
 
-  is(cycleOf(stage, 'a', exclusive('x')), null)
-  is(cycleOf(stage, 'b', exclusive('y')), null)
-  is(cycleOf(stage, 'a', [exclusive('u'), exclusive('y')]), null)
-  equal(cycleOf(stage, 'b', [exclusive('w'), exclusive('x')]), ['b x', 'a y'])
+  is(tryRequest(stage, 'a', exclusive('x')), null)
+  is(tryRequest(stage, 'b', exclusive('y')), null)
+  is(tryRequest(stage, 'a', [exclusive('u'), exclusive('y')]), null)
+  equal(tryRequest(stage, 'b', [exclusive('w'), exclusive('x')]), ['b x', 'a y'])
 })
 
 test('waiting for a permit is not a deadlock if another holder can still release its permit', () => {
   const stage = stageOf('a', 'b', 'c')
 
-  is(cycleOf(stage, 'a', permits('s', 1, 2)), null)
-  is(cycleOf(stage, 'b', permits('s', 1, 2)), null)
-  is(cycleOf(stage, 'c', exclusive('x')), null)
-  is(cycleOf(stage, 'a', exclusive('x')), null)
+  is(tryRequest(stage, 'a', permits('s', 1, 2)), null)
+  is(tryRequest(stage, 'b', permits('s', 1, 2)), null)
+  is(tryRequest(stage, 'c', exclusive('x')), null)
+  is(tryRequest(stage, 'a', exclusive('x')), null)
   // `b` waits for nothing, so it can release its permit.
-  is(cycleOf(stage, 'c', permits('s', 1, 2)), null)
+  is(tryRequest(stage, 'c', permits('s', 1, 2)), null)
 })
 
 test('waiting for a permit is a deadlock if an owner in the cycle holds all permits', () => {
   const stage = stageOf('a', 'b')
 
-  is(cycleOf(stage, 'a', permits('s', 2, 2)), null)
-  is(cycleOf(stage, 'b', exclusive('x')), null)
-  is(cycleOf(stage, 'a', exclusive('x')), null)
-  equal(cycleOf(stage, 'b', permits('s', 1, 2)), ['b s', 'a x'])
+  is(tryRequest(stage, 'a', permits('s', 2, 2)), null)
+  is(tryRequest(stage, 'b', exclusive('x')), null)
+  is(tryRequest(stage, 'a', exclusive('x')), null)
+  equal(tryRequest(stage, 'b', permits('s', 1, 2)), ['b s', 'a x'])
 })
 
 test("two sessions deadlock if each wants the other's permit", () => {
   const stage = stageOf('a', 'b')
 
-  for (const session of ['a', 'b']) is(cycleOf(stage, session, permits('s', 1, 2)), null)
-  is(cycleOf(stage, 'a', permits('s', 1, 2)), null)
-  equal(cycleOf(stage, 'b', permits('s', 1, 2)), ['b s'])
+  for (const session of ['a', 'b']) is(tryRequest(stage, session, permits('s', 1, 2)), null)
+  is(tryRequest(stage, 'a', permits('s', 1, 2)), null)
+  equal(tryRequest(stage, 'b', permits('s', 1, 2)), ['b s'])
 })
 
 /** Repeatedly releases the locks of sessions that are not waiting. Returns the sessions that wait forever. */
@@ -217,61 +217,58 @@ const choices: readonly Want[] = [
   ...[1, 2, 3].map((count) => permits('s', count, 3)),
 ]
 
-/**
- * Lets sessions acquire and release at random until a request is refused. Returns the session of that
- * request.
- */
-function play(stage: Stage, sessions: readonly string[], draw: Random): string | null {
+/** Acquires and releases locks at random until a request deadlocks. Returns that request's session. */
+function playUntilDeadlock(stage: Stage, sessions: readonly string[], random: Random): string | null {
   for (let step = 0; step < 15; step++) {
-    const session = draw.pick(sessions)
+    const session = random.pick(sessions)
     const own = [...stage.state.requests].filter(([, request]) => request.session === session)
     if (own.some(([, { tokens }]) => tokens === null)) continue
-    if (own.length > draw.below(3)) {
-      release(stage, session, draw.pick(own)[1].id)
+
+    if (own.length > random.below(3)) {
+      release(stage, session, random.pick(own)[1].id)
       continue
     }
 
-    const wanted = [draw.pick(choices), draw.pick(choices)]
+    const wanted = [random.pick(choices), random.pick(choices)]
     const wants = wanted[0]?.lock === wanted[1]?.lock ? wanted.slice(1) : wanted
-    const options = { id: `${step}`, reentrant: draw.below(3) === 0 }
+    const options = { id: `${step}`, reentrant: random.below(3) === 0 }
     if (codeOf(() => ask(stage, session, wants, options)) !== 'deadlock') continue
 
-    // Let the refused request wait after all. The test then sees whether it would have waited forever.
+    // Queue the rejected request anyway, so that the test can check whether it would have waited forever.
     ask(stage, session, wants, { ...options, detectDeadlock: false })
     return session
   }
+
   return null
 }
 
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 1000 : 200
 
-test('no accepted request waits forever, and each refused request would have waited forever', () => {
+test('no accepted request waits forever, and every rejected request would have', () => {
   const sessions = ['a', 'b', 'c', 'd']
-  let refused = 0
+  let rejected = 0
 
   for (let seed = 0; seed < runs; seed++) {
     const stage = stageOf(...sessions)
-    const session = play(stage, sessions, new Random(seed))
-
+    const session = playUntilDeadlock(stage, sessions, new Random(seed))
     const waiting = waitingForever(stage)
 
     if (session === null) equal(waiting, [], `seed ${seed}`)
     else is(waiting.includes(session), true, `seed ${seed}`)
 
-    refused += Number(session !== null)
+    rejected += Number(session !== null)
   }
 
-  is(refused > runs / 10 && refused < runs * 0.9, true, `${refused} of ${runs} were refused`)
+  is(rejected > runs / 10 && rejected < runs * 0.9, true, `${rejected} of ${runs} were refused`)
 })
 
-test('a deadlock is found even if sessions with very many locks stand in the queue', () => {
-  const busy = Array.from({ length: 23 }, (_, place) => `busy${place}`)
+test('a deadlock is found even if the queue contains sessions with very many locks', () => {
+  const busy = Array.from({ length: 23 }, (_, index) => `busy${index}`)
   const stage = stageOf('a', 'b', ...busy)
-
   ask(stage, 'a', exclusive('x'), { id: 'x' })
   ask(stage, 'b', exclusive('y'), { id: 'y' })
-  const locks = Array.from({ length: 900 }, (_, place) => `${place}`)
 
+  const locks = Array.from({ length: 900 }, (_, index) => `${index}`)
   for (const session of busy) {
     for (let from = 0; from < locks.length; from += 60) {
       ask(
@@ -291,7 +288,7 @@ test('a deadlock is found even if sessions with very many locks stand in the que
 
 test('a deadlock is found even if a lock has many holders and many waiters', () => {
   const stage = stageOf('sharers', 'waiters', 'a')
-  const owners = Array.from({ length: 200 }, (_, place) => `${place}`)
+  const owners = Array.from({ length: 200 }, (_, index) => `${index}`)
 
   for (const id of owners) ask(stage, 'sharers', shared('x'), { id, owner: id })
   ask(stage, 'a', exclusive('y'), { id: 'y' })
@@ -301,7 +298,7 @@ test('a deadlock is found even if a lock has many holders and many waiters', () 
   isRejected(() => ask(stage, 'a', exclusive('x'), { id: 'x' }), 'deadlock')
 })
 
-test('a session can go on after its request was refused for a deadlock', () => {
+test('a session remains usable after its request is rejected as a deadlock', () => {
   const stage = stageOf('a', 'b')
 
   ask(stage, 'a', exclusive('x'), { id: 'x' })

@@ -1,4 +1,4 @@
-// Plays random commands and checks the invariants after each. QUORATE_LOCK_RUNS=5000 plays more runs.
+// Applies random commands and checks the invariants after each. Set QUORATE_LOCK_RUNS=5000 for more runs.
 
 import { Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -15,66 +15,69 @@ const steps = 120
 const sessions = ['a', 'b', 'c', 'd', 'e']
 const names = ['w', 'x', 'y']
 
-function wantOf(draw: Random, lock: string): Want {
+function randomWant(random: Random, lock: string): Want {
   // Most requests for `w` use it as a semaphore with 2 permits. Others say that it has 3 permits, or ask for
-  // an ordinary lock. While `w` is in use, requests that contradict this use must be refused.
-  if (lock === 'w' && draw.below(10) > 0) return permits(lock, 1 + draw.below(2), draw.pick([2, 2, 2, 3]))
-  return draw.below(3) === 0 ? shared(lock) : exclusive(lock)
+  // an ordinary lock. While `w` is in use, requests that contradict this use must be rejected.
+  if (lock === 'w' && random.below(10) > 0)
+    return permits(lock, 1 + random.below(2), random.pick([2, 2, 2, 3]))
+  return random.below(3) === 0 ? shared(lock) : exclusive(lock)
 }
 
-/** Actions to choose from. Those that are listed several times are played more often. */
-const acts: readonly ((stage: Stage, draw: Random, session: string, id: string) => unknown)[] = [
+/** Actions to choose from. An action that is listed several times is picked more often. */
+const actions: readonly ((stage: Stage, random: Random, session: string, id: string) => unknown)[] = [
   (stage, _, session) => stage.submit.closeSession(session),
   (stage, _, session) => stage.submit.keepAlive([session]),
-  (stage, draw) => stage.advance(draw.below(4000)),
+  (stage, random) => stage.advance(random.below(4000)),
   ...Array.from(
     { length: 3 },
     () => (stage: Stage, _: Random, session: string, id: string) => stage.submit.release({ session, id }),
   ),
-  (stage, draw) => stage.submit.forceRelease({ lock: draw.pick(names), by: 'operator' }),
-  (stage, draw) => stage.submit.pause({ paused: draw.below(3) === 0, by: 'operator' }),
-  (stage, draw, session, id) =>
-    stage.submit.proclaim({ session, id, value: draw.pick([null, 'short', 'a longer one']) }),
-  (stage, draw, session) =>
+  (stage, random) => stage.submit.forceRelease({ lock: random.pick(names), by: 'operator' }),
+  (stage, random) => stage.submit.pause({ paused: random.below(3) === 0, by: 'operator' }),
+  (stage, random, session, id) =>
+    stage.submit.proclaim({ session, id, value: random.pick([null, 'short', 'a longer one']) }),
+  (stage, random, session) =>
     stage.submit.openSession({
       id: session,
       client: 'tests',
       ttlMs: 9000,
-      lockDelayMs: draw.pick([0, 2000]),
+      lockDelayMs: random.pick([0, 2000]),
     }),
-  ...Array.from({ length: 5 }, () => askForSome),
+  ...Array.from({ length: 5 }, () => requestRandomLocks),
 ]
 
-function askForSome(stage: Stage, draw: Random, session: string, id: string): void {
-  const wants = draw.below(3) === 0 ? names : [draw.pick(names)]
+function requestRandomLocks(stage: Stage, random: Random, session: string, id: string): void {
+  const wants = random.below(3) === 0 ? names : [random.pick(names)]
   ask(
     stage,
     session,
-    wants.map((lock) => wantOf(draw, lock)),
+    wants.map((lock) => randomWant(random, lock)),
     {
       id,
-      waitMs: draw.pick([null, 0, 3000]),
-      reentrant: draw.below(2) === 0,
-      owner: draw.pick(['', 'other']),
+      waitMs: random.pick([null, 0, 3000]),
+      reentrant: random.below(2) === 0,
+      owner: random.pick(['', 'other']),
     },
   )
 }
 
-/** Plays a run, and calls `look` after each step. */
+/** Applies a seed's commands, and calls `afterStep` after each one. */
 function play(
   seed: number,
-  look: (stage: Stage, step: number) => void,
+  afterStep: (stage: Stage, step: number) => void,
 ): { readonly stage: Stage; readonly rejected: number } {
-  const [stage, draw] = [stageOf(...sessions), new Random(seed)]
+  const stage = stageOf(...sessions)
+  const random = new Random(seed)
   let rejected = 0
+
   for (let step = 0; step < steps; step++) {
     try {
-      draw.pick(acts)(stage, draw, draw.pick(sessions), `${draw.below(4)}`)
+      random.pick(actions)(stage, random, random.pick(sessions), `${random.below(4)}`)
     } catch (error) {
       if (!(error instanceof Rejection)) throw error
       rejected += 1
     }
-    look(stage, step)
+    afterStep(stage, step)
   }
 
   return { stage, rejected }
@@ -92,7 +95,7 @@ test('the invariants hold after every command', () => {
   ok(rejected > 0)
 })
 
-test('nothing is left when all sessions have ended', () => {
+test('no state is left once all sessions are closed', () => {
   for (let seed = 1; seed <= runs; seed++) {
     const { stage } = play(seed, () => {})
 

@@ -10,6 +10,7 @@ test('while the memory is full, locks pass to their waiters, and operators can a
   const request = { value: null, waitMs: null, reentrant: false, detectDeadlock: false }
   const acquire = (id: string, mode: 'shared' | 'exclusive') =>
     submit.acquire({ ...request, session: 's', id, owner: id, wants: [{ lock: 'a', mode }] })
+
   submit.openSession({ id: 's', client: 'ann', ttlMs: null, lockDelayMs: 1000 })
   acquire('first', 'exclusive')
   for (let id = 0; id < 50; id++) acquire(`${id}`, 'shared')
@@ -19,6 +20,7 @@ test('while the memory is full, locks pass to their waiters, and operators can a
     () => acquire('more', 'shared'),
     ({ code }: Rejection) => code === 'memory-full',
   )
+
   ok(submit.keepAlive(['s'])[0])
   submit.release({ session: 's', id: 'first' })
   submit.pause({ paused: true, by: 'root' })

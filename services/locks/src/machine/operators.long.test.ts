@@ -1,4 +1,4 @@
-// Tests the commands of operators, and the values that a holder can attach to its request or to a lock.
+// Tests operator commands, and the values that a holder can attach to its request or to a lock.
 
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -20,7 +20,6 @@ const by = 'operator'
 
 test('a forced release takes the lock from all holders and gives it to the next in the queue', () => {
   const stage = stageOf('a', 'b', 'c')
-
   ask(stage, 'a', shared('x'))
   ask(stage, 'b', [shared('x'), exclusive('y')])
   ask(stage, 'c', exclusive('x'))
@@ -50,7 +49,6 @@ test('a paused service grants nothing, and grants everything it can when it resu
 
 test('an owner can reenter its lock while the service is paused', () => {
   const stage = stageOf('a', 'b')
-
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
   stage.submit.pause({ paused: true, by })
@@ -76,15 +74,14 @@ test('when a service with many waiters resumes, its grants are spread over sever
   is(stage.state.holders.size, 900)
 })
 
-test('if a grant makes very many other grants possible, they are spread over several log entries', () => {
+test('a long cascade of grants is spread over several log entries', () => {
   const sessions = ['a', 'b', 'c']
   const stage = stageOf(...sessions)
-
   stage.submit.pause({ paused: true, by })
 
-  for (let place = 0; place < 1350; place++) {
-    ask(stage, sessions[place % 3] as string, [shared(`${place}`), shared(`${place + 1}`)], {
-      id: `${place}`,
+  for (let index = 0; index < 1350; index++) {
+    ask(stage, sessions[index % 3] as string, [shared(`${index}`), shared(`${index + 1}`)], {
+      id: `${index}`,
     })
   }
 
@@ -95,7 +92,7 @@ test('if a grant makes very many other grants possible, they are spread over sev
   is(stage.state.waiting, 0)
 })
 
-test('a forced release of a lock with very many holders spares those who acquire it meanwhile', () => {
+test('a forced release of very many holders spares sessions that acquire the lock meanwhile', () => {
   const sessions = ['a', 'b', 'c']
   const stage = stageOf(...sessions, 'late')
 
@@ -112,7 +109,7 @@ test('a forced release of a lock with very many holders spares those who acquire
   equal(holders(stage, 'x'), ['late'])
 })
 
-test('a forced release of very many permits spares those who acquire them meanwhile', () => {
+test('a forced release of very many permits spares sessions that acquire permits meanwhile', () => {
   const stage = stageOf('a', 'b', 'late')
 
   for (const session of ['a', 'b']) {
@@ -130,19 +127,19 @@ test('a forced release of very many permits spares those who acquire them meanwh
 
 test('an operator can end a session', () => {
   const stage = stageOf('a', 'b')
-
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
+
   stage.submit.endSession({ session: 'a', by })
 
   equal(holders(stage, 'x'), ['b'])
   isRejected(() => stage.submit.endSession({ session: 'a', by }), 'session-ended')
 })
 
-test('the audit keeps the latest records', () => {
+test('the audit log keeps the latest records', () => {
   const stage = stageOf()
-
   stage.submit.$settings({ auditMax: 3 })
+
   for (const by of ['a', 'b', 'c', 'd', 'e']) stage.submit.pause({ paused: true, by })
 
   equal(
@@ -153,19 +150,19 @@ test('the audit keeps the latest records', () => {
 
 test('a holder can change its value, which is deleted when it releases the lock', () => {
   const stage = stageOf('a', 'b')
-  const shown = () => [...stage.state.holders].map(([, key]) => stage.state.requests.get(key)?.value)
+  const holderValues = () => [...stage.state.holders].map(([, key]) => stage.state.requests.get(key)?.value)
 
   ask(stage, 'a', exclusive('leader'), { value: '10.0.0.1' })
-  equal(shown(), ['10.0.0.1'])
+  equal(holderValues(), ['10.0.0.1'])
 
   stage.submit.proclaim({ session: 'a', id: 'a', value: '10.0.0.9' })
-  equal(shown(), ['10.0.0.9'])
+  equal(holderValues(), ['10.0.0.9'])
 
   ask(stage, 'b', exclusive('leader'), { value: '10.0.0.2' })
   isRejected(() => stage.submit.proclaim({ session: 'b', id: 'b', value: 'x' }), 'not-holder')
 
   stage.submit.release({ session: 'a', id: 'a' })
-  equal(shown(), ['10.0.0.2'])
+  equal(holderValues(), ['10.0.0.2'])
 })
 
 test('named values stay with the lock, and only a holder can set them', () => {

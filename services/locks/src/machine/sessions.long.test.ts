@@ -1,4 +1,4 @@
-// Sessions: how they are kept alive, and what happens when they end.
+// Renewal, expiry and closing of sessions.
 
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -20,7 +20,7 @@ const test = suite('sessions')
 
 const open = { client: 'tests', ttlMs, lockDelayMs: 0 }
 
-test('a session lives while it is kept alive, and expires after that', () => {
+test('a session stays open while it is renewed, and expires afterwards', () => {
   const stage = stageOf('a')
   let expiresAtMs = 0
 
@@ -44,10 +44,10 @@ test('one command can renew at most 500 sessions', () => {
   isRejected(() => stage.submit.keepAlive(Array(501).fill('a')), 'bad-request')
 })
 
-test('a session survives 8 s without a majority, but gets no whole new TTL', () => {
+test('a session survives 8 s without a majority, but its TTL is not reset', () => {
   const stage = stageOf()
-
   for (const id of ['renewed', 'dead']) stage.submit.openSession({ ...open, id, ttlMs: 5_000 })
+
   stage.advance(3_500)
   stage.loseQuorum(8_000)
   stage.setMembers([1, 2, 3])
@@ -61,9 +61,8 @@ test('a session survives 8 s without a majority, but gets no whole new TTL', () 
   equal([holders(stage, 'x'), [...stage.state.sessions].map(([id]) => id)], [[], ['renewed']])
 })
 
-test('with a stall of 2.5 s every 10 s, a session of 15 s expires after about 20 s', () => {
+test('with a 2.5 s stall every 10 s, a 15 s session expires after about 20 s', () => {
   const stage = stageOf()
-
   stage.submit.openSession({ ...open, id: 'a', ttlMs: 15_000 })
 
   for (const healthyMs of [7_000, 7_500]) {
@@ -78,14 +77,14 @@ test('with a stall of 2.5 s every 10 s, a session of 15 s expires after about 20
   is(stage.state.sessions.size, 0)
 })
 
-test('a session that is closed loses its locks and its waits', () => {
+test('closing a session releases its locks and cancels its waiting requests', () => {
   const stage = stageOf('a', 'b', 'c')
-
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'c', exclusive('z'))
   ask(stage, 'a', exclusive('z'), { id: 'waiting' })
   ask(stage, 'b', exclusive('x'))
   stage.takeEvents()
+
   stage.submit.closeSession('a')
 
   equal([holders(stage, 'x'), waiters(stage, 'z')], [['b'], []])
@@ -96,9 +95,9 @@ test('a session that is closed loses its locks and its waits', () => {
 
 test('a holder that loses its locks with its session is notified', () => {
   const stage = stageOf('a')
-
   ask(stage, 'a', exclusive('x'))
   stage.takeEvents()
+
   stage.advance(ttlMs)
 
   equal(eventsOf(stage, 'lost'), [{ type: 'lost', session: 'a', id: 'a', reason: 'session-ended' }])
@@ -106,7 +105,6 @@ test('a holder that loses its locks with its session is notified', () => {
 
 test('if a holder and the first waiting session expire together, the second waiting session gets the lock', () => {
   const stage = stageOf('a', 'b')
-
   stage.submit.openSession({ ...open, id: 'late', ttlMs: 2 * ttlMs })
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
@@ -123,10 +121,10 @@ test('if a holder and the first waiting session expire together, the second wait
 })
 
 const groups = Array.from({ length: 150 }, (_, group) => `${group}`)
-const contested = groups.filter((_, place) => place % 10 === 0)
+const contested = groups.filter((_, index) => index % 10 === 0)
 
 /** Session `a` holds 9,000 locks. Sessions `b` and `c` wait for 15 of them, `b` first. */
-function crowded(): Stage {
+function createCrowdedStage(): Stage {
   const stage = stageOf()
   stage.submit.$settings({ requestsPerSessionMax: 10_000 })
   for (const id of ['a', 'b', 'c']) {
@@ -134,7 +132,7 @@ function crowded(): Stage {
   }
 
   for (const id of groups) {
-    const wants = Array.from({ length: 60 }, (_, place) => exclusive(`${id} ${place}`))
+    const wants = Array.from({ length: 60 }, (_, index) => exclusive(`${id} ${index}`))
     ask(stage, 'a', wants, { id })
   }
 
@@ -148,7 +146,7 @@ function crowded(): Stage {
 }
 
 test('a session with very many locks loses them over several log entries, and can do nothing meanwhile', () => {
-  const stage = crowded()
+  const stage = createCrowdedStage()
 
   stage.tick()
   const { size } = stage.state.holders
@@ -157,22 +155,22 @@ test('a session with very many locks loses them over several log entries, and ca
   is(stage.submit.release({ session: 'a', id: '99' }).released, false)
 
   stage.submit.closeSession('a')
-  for (const act of [
+  for (const command of [
     () => ask(stage, 'a', exclusive('new')),
     () => stage.submit.openSession({ ...open, id: 'a', client: 'a' }),
     () => stage.submit.endSession({ session: 'a', by: 'operator' }),
   ]) {
-    isRejected(act, 'session-ended')
+    isRejected(command, 'session-ended')
   }
   equal(holders(stage, '99 0'), ['a/99'])
 })
 
 test('a replica that joins while a session is being cleared reaches the same state as the others', () => {
-  const stage = crowded()
-  const joined = crowded()
+  const stage = createCrowdedStage()
+  const joined = createCrowdedStage()
 
   for (let entry = 1; entry === 1 || stage.state.ended.size > 0; entry++) {
-    for (const each of [stage, joined]) each.tick()
+    for (const replica of [stage, joined]) replica.tick()
     joined.restart()
 
     // Some requests wait for the next entry although their lock is free. With `paused`, the check accepts
@@ -210,12 +208,12 @@ test('sessions that expire at the same moment share the work limit of a log entr
   equal([stage.state.ended.size, stage.state.bytes], [0, 0])
 })
 
-test('a lock of an expired session stays blocked until its delay is over', () => {
+test("an expired session's lock stays blocked until the lock delay is over", () => {
   const stage = stageOf('b')
-
   stage.submit.openSession({ ...open, id: 'a', ttlMs: 5000, lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
   ask(stage, 'b', exclusive('x'))
+
   stage.advance(5000)
   stage.submit.keepAlive(['b'])
   equal([holders(stage, 'x'), waiters(stage, 'x')], [[], ['b']])
@@ -227,11 +225,11 @@ test('a lock of an expired session stays blocked until its delay is over', () =>
   equal(holders(stage, 'x'), ['b'])
 })
 
-test('when the delay of a lock is over, its record is deleted, and clients that follow the lock are notified', () => {
+test("a lock's record is deleted when its delay is over", () => {
   const stage = stageOf()
-
   stage.submit.openSession({ ...open, id: 'a', lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
+
   stage.advance(ttlMs)
   is(stage.state.locks.size, 1)
 
@@ -239,29 +237,28 @@ test('when the delay of a lock is over, its record is deleted, and clients that 
   is(stage.state.locks.size, 0)
 })
 
-test('when a session is closed, its locks are free without a delay', () => {
+test('closing a session frees its locks without a delay', () => {
   const stage = stageOf('b')
-
   stage.submit.openSession({ ...open, id: 'a', lockDelayMs: 3000 })
   ask(stage, 'a', exclusive('x'))
+
   stage.submit.closeSession('a')
 
   is(ask(stage, 'b', exclusive('x')).status, 'granted')
 })
 
-test('the configuration limits how long a lease can be', () => {
+test('the TTL is clamped to the configured range', () => {
   const stage = stageOf()
-
   const { ttlMsMin, ttlMsMax } = stage.state.settings
 
   is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMsMin)
   is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMsMax)
-  for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
-    isRejected(() => stage.submit.openSession({ ...open, id: 'c', ttlMs: wrong }), 'bad-request')
+  for (const invalid of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
+    isRejected(() => stage.submit.openSession({ ...open, id: 'c', ttlMs: invalid }), 'bad-request')
   }
 })
 
-test('a client that opens its session again gets the same one, but another client is refused', () => {
+test('reopening a session is idempotent for its client, and rejected for another client', () => {
   const stage = stageOf('a')
   const [lease] = stage.submit.keepAlive(['a'])
 
@@ -271,10 +268,10 @@ test('a client that opens its session again gets the same one, but another clien
   isRejected(() => stage.submit.openSession({ ...open, id: 'a', client: 'another' }), 'session-exists')
 })
 
-test('the number of sessions is limited for each client and for all together', () => {
+test('the number of sessions is limited per client and in total', () => {
   const stage = stageOf('a', 'b')
-
   stage.submit.$settings({ sessionsPerClientMax: 2, sessionsMax: 3 })
+
   isRejected(() => stage.submit.openSession({ ...open, id: 'c' }), 'too-many-sessions')
 
   stage.submit.openSession({ ...open, id: 'c', client: 'another' })
@@ -287,9 +284,9 @@ test('the number of sessions is limited for each client and for all together', (
 
 test('a session outlives the node that it was opened on', () => {
   const stage = stageOf()
-
   stage.from(2).openSession({ ...open, id: 'a' })
   ask(stage, 'a', shared('x'))
+
   stage.setMembers([1, 3])
   stage.from(3).keepAlive(['a'])
 

@@ -1,4 +1,4 @@
-// Runs the machine without replicas, and has short forms of its commands for the tests.
+// Runs the lock state machine without replicas, and provides shorthands for its commands.
 
 import { Rejection, Table, type TableRange } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
@@ -17,7 +17,7 @@ export type Stage = MachineStage<typeof locks>
 /** Returns a service with these sessions. They live for `ttlMs` unless they are kept alive. */
 export const stageOf = (...sessions: string[]): Stage => stageAt(Date.UTC(2026, 0, 1), ...sessions)
 
-/** Returns a service whose clock begins at `startMs`. */
+/** Returns a service whose clock starts at `startMs`. */
 export function stageAt(startMs: number, ...sessions: string[]): Stage {
   const stage = new MachineStage(locks, { startMs, nodeids: [1, 2, 3] })
   for (const id of sessions) stage.submit.openSession({ id, client: 'tests', ttlMs, lockDelayMs: 0 })
@@ -34,7 +34,7 @@ export const permits = (lock: string, count: number, of: number): Want => ({
   of,
 })
 
-/** Sends a request. Its id is the name of the session, unless `options` has another id. */
+/** Sends a request, whose id defaults to the session's name. */
 export function ask(
   stage: Stage,
   session: string,
@@ -52,6 +52,7 @@ export function ask(
     ...options,
     wants: Array.isArray(wants) ? wants : [wants as Want],
   })
+
   return status.status === 'deadlock' ? rejectDeadlock(status.cycle) : status
 }
 
@@ -60,13 +61,13 @@ export const release = (stage: Stage, session: string, id: string = session): bo
 
 /** Returns short names of the requests that hold the lock, in the order of their keys. */
 export const holders = ({ state }: Stage, lock: string): string[] =>
-  [...state.holders.prefix(lockPrefix(lock))].map(([, key]) => named(key))
+  [...state.holders.prefix(lockPrefix(lock))].map(([, key]) => shortName(key))
 
 export const waiters = ({ state }: Stage, lock: string): string[] =>
-  [...state.queues.prefix(lockPrefix(lock))].map(([, key]) => named(key))
+  [...state.queues.prefix(lockPrefix(lock))].map(([, key]) => shortName(key))
 
 /** Returns a short name for a request: `session/id`, or only `session` if both are the same. */
-function named(key: string): string {
+function shortName(key: string): string {
   const [session, id] = key.split('\0') as [string, string]
   return session === id ? session : `${session}/${id}`
 }
@@ -78,26 +79,25 @@ export const eventsOf = <Type extends LockEvent['type']>(
 ): Extract<LockEvent, { type: Type }>[] =>
   stage.takeEvents().filter((event): event is Extract<LockEvent, { type: Type }> => event.type === type)
 
-/**
- * Returns how many table entries `act` reads. This measures its cost independently of the speed of the host.
- */
-export function readsDuring(act: () => unknown): number {
+/** Returns how many table entries `action` reads, a cost that does not depend on the host's speed. */
+export function readsDuring(action: () => unknown): number {
   const { get, range } = Table.prototype
   let reads = 0
+
   Table.prototype.get = function (key: string) {
     reads += 1
     return get.call(this, key)
   }
 
-  Table.prototype.range = function* (this: Table<unknown>, given: TableRange = {}) {
-    for (const entry of range.call(this, given)) {
+  Table.prototype.range = function* (this: Table<unknown>, bounds: TableRange = {}) {
+    for (const entry of range.call(this, bounds)) {
       reads += 1
       yield entry
     }
   } as never
 
   try {
-    act()
+    action()
     return reads
   } finally {
     Object.assign(Table.prototype, { get, range })
@@ -105,9 +105,9 @@ export function readsDuring(act: () => unknown): number {
 }
 
 /** Returns the code that a command is rejected with; `null` if it is not rejected. */
-export function codeOf(act: () => unknown): string | null {
+export function codeOf(action: () => unknown): string | null {
   try {
-    act()
+    action()
     return null
   } catch (error) {
     if (error instanceof Rejection) return error.code
@@ -116,4 +116,4 @@ export function codeOf(act: () => unknown): string | null {
 }
 
 /** Checks that a command is rejected with this code. */
-export const isRejected = (act: () => unknown, code: RejectionCode): void => is(codeOf(act), code)
+export const isRejected = (action: () => unknown, code: RejectionCode): void => is(codeOf(action), code)

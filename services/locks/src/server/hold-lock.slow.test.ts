@@ -1,4 +1,4 @@
-// Needs its own process: a real timer of an earlier test must not fire on virtual time.
+// Needs its own process: a real timer from an earlier test must not fire on virtual time.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { ServiceCluster } from '@quorate/testkit/internal/simulation'
@@ -12,11 +12,11 @@ import { lockService } from './service.ts'
 const test = nodesSuite('hold-lock')
 const virtual = suite('hold-lock on virtual time')
 
-/** Lifetime of sessions that are meant to expire. */
+/** TTL of sessions that are meant to expire. */
 const ttlMs = 2_000
 const never = new AbortController().signal
 
-/** Holds a lock with a session that outlasts the test, even on a busy host. */
+/** Holds a lock with a session that outlives the test, even on a busy host. */
 const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never): Promise<HeldLock> =>
   lockHolder(nodes.node(nodeid).replica, 300_000)(lock, `test on node ${nodeid}`, { signal })
 
@@ -30,9 +30,9 @@ const asReplica = (fake: object): LockNode['replica'] => Object.assign(fake, { w
 /** Adds a test that waits for TTLs. It has its own nodes, on virtual time. */
 function testOnVirtualTime(
   name: string,
-  play: (cluster: ServiceCluster<typeof lockService.machine>) => Promise<void>,
+  body: (cluster: ServiceCluster<typeof lockService.machine>) => Promise<void>,
 ): void {
-  virtual(name, () => ServiceCluster.run(lockService, {}, play))
+  virtual(name, () => ServiceCluster.run(lockService, {}, body))
 }
 
 test('a released lock goes to the next node, with a higher token', async (context) => {
@@ -93,11 +93,11 @@ test('a node gets no lock if the signal fires while it opens its session', async
   is(await opened.catch((error) => error), 'stop')
 })
 
-for (const [what, isApplied] of [
-  ['answered', true],
+for (const [phase, isApplied] of [
+  ['acknowledged', true],
   ['applied', false],
 ] as const) {
-  test(`a node stops waiting for a lock if its session expires before its request is ${what}`, async ({
+  test(`a node stops waiting for a lock if its session expires before its request is ${phase}`, async ({
     nodes,
   }) => {
     const { replica } = nodes.node(1)
@@ -130,7 +130,7 @@ test('a node stops waiting for a lock if its session expires while the node is p
     get state() {
       return replica.state
     },
-    // Pauses the whole process for the lifetime of the session, just as the node begins to wait.
+    // Blocks the whole process for the session's TTL, just as the node starts to wait.
     subscribe() {
       const endMs = performance.now() + ttlMs
       while (performance.now() < endMs);
@@ -142,10 +142,12 @@ test('a node stops waiting for a lock if its session expires while the node is p
   match((await waiting.catch((error) => error)).message, 'cut off')
 })
 
-test('the jobs of a drained node still get their locks', async (context) => {
+test('jobs on a drained node still get their locks', async (context) => {
   await context.nodes.replica(1).admin.drain()
+
   const { release } = await hold(context, 1, 'h')
   release()
+
   await context.nodes.replica(1).admin.resume()
 })
 
@@ -160,9 +162,10 @@ testOnVirtualTime('a node that is cut off loses its lock before another node get
   ok(held.signal.aborted)
 })
 
-testOnVirtualTime('a lock survives failed renewals, and slow ones', async (cluster) => {
+testOnVirtualTime('a lock survives failed and slow renewals', async (cluster) => {
   const { replica } = cluster.service(1)
   const { openSession, closeSession, acquire } = replica.submit
+
   const survives = async (lock: string, disturb: (count: number) => unknown, count = 0): Promise<boolean> => {
     const keepAlive = async (sessions: readonly string[]) => {
       await disturb(++count)
@@ -179,6 +182,7 @@ testOnVirtualTime('a lock survives failed renewals, and slow ones', async (clust
 
     const { signal, release } = await lockHolder(asReplica(disturbed), 15_000)(lock, 'test')
     await cluster.until('the third renewal', () => count >= 3 || signal.aborted)
+
     const isHeld = !signal.aborted
     release()
     return isHeld

@@ -6,7 +6,7 @@ const identities = ['user', 'user:eve', 'user:eve:x', 'user:eve%3Ax', 'user:eve:
   (name) => ({ name, role: 'client', prefixes: null, isProven: true }) as const,
 )
 
-test('a session belongs to one identity, even if the name of another one starts alike', () => {
+test('a session belongs to exactly one identity, even if identity names share a prefix', () => {
   for (const owner of identities) {
     for (const id of ['a', 'x:a', 'eve:a']) {
       const session = sessionName(owner, id)

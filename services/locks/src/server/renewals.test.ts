@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { Renewals } from './renewals.ts'
 
-test('sessions are renewed by one command, and each gets its own answer', async () => {
+test('renewals are batched into one command, and each gets its own result', async () => {
   const commands: (readonly string[])[] = []
   const renewals = new Renewals(50, async (sessions) => {
     commands.push(sessions)
@@ -21,23 +21,24 @@ test('sessions are renewed by one command, and each gets its own answer', async 
 
   equal(await Promise.all(renewed), [1, 'session-ended', 3])
   equal(commands, [['1', 'ended', '3']])
+
   is((await renewals.renew('4')).expiresAtMs, 4)
   is(commands.length, 2)
 })
 
-test('very many sessions need several commands', async () => {
+test('a large batch is split into several commands', async () => {
   const sizes: number[] = []
   const renewals = new Renewals(50, async (sessions) => {
     sizes.push(sessions.length)
     return sessions.map((session) => ({ ttlMs: 1_000, expiresAtMs: Number(session) }))
   })
-  const places = Array.from({ length: 1_200 }, (_, place) => place)
+  const indexes = Array.from({ length: 1_200 }, (_, index) => index)
 
-  const leases = await Promise.all(places.map((place) => renewals.renew(`${place}`)))
+  const leases = await Promise.all(indexes.map((index) => renewals.renew(`${index}`)))
 
   equal(
     leases.map(({ expiresAtMs }) => expiresAtMs),
-    places,
+    indexes,
   )
   equal(sizes, [500, 500, 200])
 })
@@ -49,14 +50,14 @@ test('a session is not renewed if its client disconnects', async () => {
     return sessions.map((session) => ({ ttlMs: 1_000, expiresAtMs: Number(session) }))
   })
   const response = { isClosed: false }
-  const left = renewals.renew('1', response)
-  const stayed = renewals.renew('2')
+  const abandoned = renewals.renew('1', response)
+  const awaited = renewals.renew('2')
 
   response.isClosed = true
 
-  is((await stayed).expiresAtMs, 2)
+  is((await awaited).expiresAtMs, 2)
   equal(commands, [['2']])
-  is((await left.catch((error) => error)).code, 'session-ended')
+  is((await abandoned.catch((error) => error)).code, 'session-ended')
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// Three nodes of the service in this process, and helpers to send requests to them.
+// Runs the lock service on three in-process nodes, and provides helpers to send them requests.
 
 import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
@@ -9,9 +9,9 @@ import type { LockReplica, locks } from '../machine/machine.ts'
 import { lockService } from './service.ts'
 
 /** Limits that only a hanging request exceeds, however slow the host is. */
-const patientLimits = { deadlineMs: 60_000 }
+const generousLimits = { deadlineMs: 60_000 }
 
-// biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
+// biome-ignore lint/suspicious/noExplicitAny: tests read any field of a response.
 type Body = any
 
 export interface HttpResponse {
@@ -21,7 +21,7 @@ export interface HttpResponse {
 }
 
 export interface AskOptions {
-  /** Number of the node, from 1. Default: 1. */
+  /** Node id. Default: 1. */
   readonly node?: number
 
   readonly token?: string
@@ -39,7 +39,7 @@ export class Nodes {
   }
 
   static async open(options: DevOptions = {}): Promise<Nodes> {
-    return new Nodes(await DevGroup.open(lockService, { log: null, limits: patientLimits, ...options }))
+    return new Nodes(await DevGroup.open(lockService, { log: null, limits: generousLimits, ...options }))
   }
 
   get urls(): readonly string[] {
@@ -76,7 +76,7 @@ export class Nodes {
     return { status, headers, body: isJson ? JSON.parse(payload) : payload }
   }
 
-  /** Calls a command. The body of the response is its result, or else has the `error`. */
+  /** Calls a command. The response body is the result on success, and contains `error` otherwise. */
   readonly submit = (name: string, input?: object, options?: CallOptions): Promise<HttpResponse> =>
     this.#call(`/commands/locks/${name}`, input, options)
 
@@ -101,15 +101,20 @@ export class Nodes {
   }
 
   /**
-   * Requests a lock exclusively. The request's id is the lock's name. The answer comes within `holdMs`, even
-   * if the request still waits.
+   * Requests a lock exclusively. The request's id is the lock's name. The call returns within `holdMs`, even
+   * if the request is still queued.
    *
-   * @param more replaces or extends the body of the request
+   * @param overrides replaces or extends the request body
    */
-  acquire(session: string, lock: string, more: object = {}, options?: CallOptions): Promise<HttpResponse> {
+  acquire(
+    session: string,
+    lock: string,
+    overrides: object = {},
+    options?: CallOptions,
+  ): Promise<HttpResponse> {
     return this.submit(
       'acquire',
-      { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...more },
+      { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...overrides },
       options,
     )
   }
@@ -146,5 +151,6 @@ export function nodesSuite(name: string, options?: DevOptions): Test<Context> {
   })
 
   test.after(({ nodes }) => nodes.close())
+
   return test
 }

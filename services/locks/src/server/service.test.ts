@@ -1,15 +1,14 @@
-// Tests of all operations together: the OpenAPI document, unknown keys, limits, metrics.
+// Behavior common to all operations: the OpenAPI document, unknown keys, limits and metrics.
 
 import { equal, is, match, ok } from 'uvu/assert'
 import { nodesSuite } from './service.test-support.ts'
 
 const test = nodesSuite('the lock service')
 
-test('the OpenAPI document describes the parameters and answers of every route', async ({
+test('the OpenAPI document describes the parameters and responses of every route', async ({
   nodes: { ask },
 }) => {
   const { body: document } = await ask('GET', '/openapi.json')
-
   is(document.openapi, '3.1.0')
 
   const { body: builtIn } = await ask('GET', '/admin/openapi.json')
@@ -27,7 +26,9 @@ test('the OpenAPI document describes the parameters and answers of every route',
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)
 
-    const inPath = parameters.filter((each) => each.in === 'path').map((each) => each.name)
+    const inPath = parameters
+      .filter((parameter) => parameter.in === 'path')
+      .map((parameter) => parameter.name)
     equal(
       inPath,
       [...path.matchAll(/\{(\w+)\}/g)].map(([, parameter]) => parameter),
@@ -49,7 +50,7 @@ interface Operation {
   readonly security?: readonly object[]
 }
 
-test('an unknown key is refused, and the answer lists the known ones', async ({ nodes }) => {
+test('an unknown key is rejected, and the error lists the known keys', async ({ nodes }) => {
   const session = await nodes.openSession()
   const wants = [{ mode: 'exclusive', lock: 'x', count: 2 }]
 
@@ -78,40 +79,37 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
   }
 
   const { body: document } = await nodes.ask('GET', '/openapi.json')
-
   const { schema } =
     document.paths['/commands/locks/openSession'].post.requestBody.content['application/json']
   is(schema.additionalProperties, false)
 })
 
-test('a request that would exceed a configured limit is refused with the right status and code', async ({
+test('a request that would exceed a configured limit is rejected with the right status and code', async ({
   nodes,
 }) => {
   const { settings } = nodes.replica().state
-  const set = (more: object) => nodes.replica().submit.$settings({ ...settings, ...more })
+  const setLimits = (limits: object) => nodes.replica().submit.$settings({ ...settings, ...limits })
+
   const session = await nodes.openSession()
   const held = await nodes.acquire(session, 'bound/held')
-
-  const waits = await nodes.openSession()
-
+  const waiter = await nodes.openSession()
   is(held.status, 200)
+  await nodes.acquire(waiter, 'bound/held')
 
-  await nodes.acquire(waits, 'bound/held')
-
-  for (const [bound, code, status, act] of [
+  for (const [limit, code, status, send] of [
     ['sessionsMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
     ['sessionsPerClientMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
     ['requestsPerSessionMax', 'too-many-requests', 429, () => nodes.acquire(session, 'bound/2')],
     ['locksMax', 'too-many-locks', 507, () => nodes.acquire(session, 'bound/2')],
-    ['waitersPerLockMax', 'too-many-waiters', 429, () => nodes.acquire(waits, 'bound/held', { id: '2' })],
-    ['waitersMax', 'too-many-waiters', 429, () => nodes.acquire(waits, 'bound/held', { id: '2' })],
+    ['waitersPerLockMax', 'too-many-waiters', 429, () => nodes.acquire(waiter, 'bound/held', { id: '2' })],
+    ['waitersMax', 'too-many-waiters', 429, () => nodes.acquire(waiter, 'bound/held', { id: '2' })],
   ] as const) {
-    await set({ [bound]: 1 })
-    const response = await act()
-    equal([response.status, response.body.error.code], [status, code], bound)
+    await setLimits({ [limit]: 1 })
+    const response = await send()
+    equal([response.status, response.body.error.code], [status, code], limit)
   }
 
-  await set({})
+  await setLimits({})
 })
 
 test('metrics describe the locks and the node', async ({ nodes }) => {
@@ -120,29 +118,29 @@ test('metrics describe the locks and the node', async ({ nodes }) => {
   await nodes.acquire(session, 'measured', {}, { node: 2 })
   const { body } = await nodes.ask('GET', '/metrics', undefined, { node: 2 })
 
-  const value = (name: string): number => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1])
+  const readMetric = (name: string): number => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1])
   const { sessions, locks, holders, waiting } = nodes.replica(2).state
   equal(
-    ['sessions', 'in_use', 'holds', 'waiters'].map((name) => value(`quorate_locks_${name}`)),
+    ['sessions', 'in_use', 'holds', 'waiters'].map((name) => readMetric(`quorate_locks_${name}`)),
     [sessions.size, locks.size, holders.size, waiting],
   )
-  ok(value('quorate_locks_grants_total') >= 1)
-  is(value('quorate_locks_paused'), 0)
+  ok(readMetric('quorate_locks_grants_total') >= 1)
+  is(readMetric('quorate_locks_paused'), 0)
 })
 
 test('each node counts the grants', async ({ nodes }) => {
   const { collectMetrics, replica } = nodes.node(3)
-  const grants = async (): Promise<number | undefined> => {
+  const countGrants = async (): Promise<number | undefined> => {
     await replica.read(() => undefined)
     await new Promise(setImmediate)
     return (await collectMetrics().getSingleMetric('quorate_locks_grants_total')?.get())?.values[0]?.value
   }
 
   const session = await nodes.openSession()
-  const first = await grants()
+  const first = await countGrants()
 
   await nodes.acquire(session, 'heard')
-  const second = await grants()
+  const second = await countGrants()
 
   is(second, (first ?? 0) + 1)
 })

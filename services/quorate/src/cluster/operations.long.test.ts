@@ -26,7 +26,7 @@ const firstConf = formatFirstConf(clusterId, { nodeid: 1, name: 'a', addresses: 
 async function open() {
   const folder = temporaryFolder('cluster')
 
-  /** Stands for Corosync's node list, which the tests change in place of the editor and a reload. */
+  /** Stands in for Corosync's node list, which the tests change in place of the editor and a reload. */
   const listed = [{ nodeid: 1, name: 'a', addresses: { 0: '10.0.0.1' } }]
   const withList = (node: ServiceNode): ServiceNode => {
     const readNodes = (): object[] => [
@@ -53,8 +53,8 @@ async function open() {
       insecure: true,
     },
   )
-
   await node.replica.ready()
+
   const request = async (name: string, body: object) => {
     const response = await node.app.inject({ method: 'POST', url: `/commands/cluster/${name}`, body })
     const { result, ...failure } = response.json()
@@ -142,12 +142,12 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
   const unused = await node.invite()
   const fetched = await node.invite()
   const joined = await node.invite()
-
   await fetched.fetch('c')
   await joined.join('b', '10.0.0.2')
+
   const url = await node.listen(0, '127.0.0.1')
-  const token = (...args: string[]) => finish('cluster', 'token', ...args, '--url', url)
-  const listed = JSON.parse(`${(await token('ls', '--json')).out}`)
+  const tokenCommand = (...args: string[]) => finish('cluster', 'token', ...args, '--url', url)
+  const listed = JSON.parse(`${(await tokenCommand('ls', '--json')).out}`)
   equal(
     listed.map(({ id, isUsed, node }: JoinTokenInfo) => [id, isUsed, node]),
     [
@@ -156,18 +156,21 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
       [joined.id, true, 2],
     ],
   )
-  match(`${(await token('ls')).out}`, new RegExp(`${joined.id} +node 1 .* node 2`))
+  match(`${(await tokenCommand('ls')).out}`, new RegExp(`${joined.id} +node 1 .* node 2`))
 
-  for (const each of [unused, fetched, joined]) {
-    for (const _ of [1, 2]) is((await token('revoke', each.id)).code, 0)
-    await each.register()
-    for (const response of [await each.fetch('c'), await each.join('b', '10.0.0.2')]) {
+  for (const invitation of [unused, fetched, joined]) {
+    for (const _ of [1, 2]) is((await tokenCommand('revoke', invitation.id)).code, 0)
+    await invitation.register()
+    for (const response of [await invitation.fetch('c'), await invitation.join('b', '10.0.0.2')]) {
       is(response.error?.code, 'unknown-token')
     }
   }
 
-  equal((await token('ls', '--json')).out, ['[]'])
-  equal([(await token('revoke', '0'.repeat(12))).code, (await token('revoke', '../x')).code], [3, 2])
+  equal((await tokenCommand('ls', '--json')).out, ['[]'])
+  equal(
+    [(await tokenCommand('revoke', '0'.repeat(12))).code, (await tokenCommand('revoke', '../x')).code],
+    [3, 2],
+  )
 })
 
 test('a token works only in its own cluster', async () => {
@@ -180,17 +183,20 @@ test('a token works only in its own cluster', async () => {
   is((await node.request('claimInvitation', { proof, secret: sha256('b') })).status, 401)
 })
 
-test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {
+test('hosts join one at a time, once all nodes list them, and never reuse a node id', async () => {
   await using node = await open()
   const b = await node.invite()
   const c = await node.invite()
+
   match((await b.join('b', '10.0.0.2')).waitingFor, /^node 1 to reload/)
   match((await c.join('c', '10.0.0.3')).waitingFor, /^node 2, which is joining/)
+
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
   const changes = { added: [{ nodeid: 2, name: 'b', addresses: ['10.0.0.2'] }], removed: [] }
-  for (const each of [b, b, await node.invite()]) {
-    equal(await each.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
+  for (const invitation of [b, b, await node.invite()]) {
+    equal(await invitation.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
   }
+
   for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']]) {
     is((await c.join('c', ...addresses)).error.code, 'conflict')
   }
@@ -199,13 +205,15 @@ test('hosts join one at a time, after all nodes list them, and never get an id t
   for (const _ of [1, 2]) equal(await node.request('remove', { node: 2 }), { status: 200, voters: [1] })
   is((await node.request('remove', { node: 3 })).status, 404)
   match((await c.join('c', '10.0.0.2')).waitingFor, /^node 1 to reload/)
+
   node.listed.pop()
   match((await c.join('c', '10.0.0.2')).waitingFor, /^node 1 to reload/)
+
   node.listed.push({ nodeid: 3, name: 'c', addresses: { 0: '10.0.0.2' } })
   is((await c.join('c', '10.0.0.2')).node, 3)
 })
 
-test('only nodes get the roster, and a joining host trusts only the authority that its token names', async () => {
+test('only nodes get the roster, and a joining host trusts only the CA that its token names', async () => {
   await using node = await open()
   const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
 
@@ -214,17 +222,18 @@ test('only nodes get the roster, and a joining host trusts only the authority th
     async () =>
       (await finish('tls', 'enable', '--url', `http://127.0.0.1:${port}`, '--token', 'secret')).code === 0,
   )
+
   const { cert: ca = '', key = '' } = findCa(node.replica) ?? {}
-  const ask = (token: string) =>
+  const requestRosters = (token: string) =>
     fetchRosters(
       { nodeid: 2, port, ca, token, hasOwnCertificate: false },
       ['127.0.0.1'],
       new AbortController().signal,
     )
 
-  await waitUntil(async () => (await ask(derivePeerToken(key))).length === 1)
+  await waitUntil(async () => (await requestRosters(derivePeerToken(key))).length === 1)
   for (const token of ['secret', derivePeerToken('other')]) {
-    match(`${await ask(token).catch(String)}`, /Only nodes of the cluster/)
+    match(`${await requestRosters(token).catch(String)}`, /Only nodes of the cluster/)
   }
 
   const url = new URL(`https://127.0.0.1:${port}`)
@@ -234,7 +243,7 @@ test('only nodes get the roster, and a joining host trusts only the authority th
   match(rejection, /does not have the certificate authority/)
 })
 
-test('a group ignores the roster of another one, as after the restore of a backup', async () => {
+test("a group ignores another group's roster, such as one restored from a backup", async () => {
   await using old = await open()
   await using restored = await open()
 
@@ -246,9 +255,8 @@ test('a group ignores the roster of another one, as after the restore of a backu
   equal([readRoster(old.service).added.length, readRoster(restored.service).added.length], [1, 0])
 })
 
-test('a removal outweighs an outdated roster that still has the node', () => {
+test('a removal overrides an outdated roster that still lists the node', () => {
   const [b, c] = [2, 3].map((nodeid) => ({ nodeid, name: 'b', addresses: ['10.0.0.2'] })) as [never, never]
-
   const rosters = [
     { added: [b], removed: [] },
     { added: [c], removed: [2] },

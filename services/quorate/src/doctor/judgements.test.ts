@@ -1,4 +1,4 @@
-// Cases that the daemons of test/operations/doctor.long.test.ts do not show.
+// Cases that test/operations/doctor.long.test.ts does not cover with real daemons.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { equal, is } from 'uvu/assert'
 import { checkGroupClock } from './clocks.ts'
 import { checkLinkStats, checkTotemSettings, checkVersion, corosyncVersionMin } from './corosync.ts'
 
-test('a Corosync before 3.1.6 fails, and an unknown version is a warning', () => {
+test('a Corosync version before 3.1.6 fails the check, and an unknown version is a warning', () => {
   const check = (version: string): string =>
     checkVersion(`Corosync Cluster Engine, version '${version}'`).result
 
@@ -24,7 +24,7 @@ test('the Debian package requires the same Corosync version as doctor', () => {
   is(/^Depends: corosync \(>= (.*)\),$/m.exec(control)?.[1], corosyncVersionMin)
 })
 
-test('a second link that is down fails, although the first one works', () => {
+test('the link check fails if the second link is down, even though the first one works', () => {
   const line = (node: number, link: number, connected: number): string =>
     `stats.knet.node${node}.link${link}.connected (u8) = ${connected}\nstats.knet.node${node}.link${link}.enabled (u8) = 1\n`
 
@@ -38,26 +38,27 @@ test('links that Corosync does not report do not count as connected', () => {
 })
 
 test('a token that rotates more than once after a message is a warning, and never a failure', () => {
-  const judge = (rotations: number): string =>
+  const check = (rotations: number): string =>
     checkTotemSettings(`runtime.config.totem.seqno_unchanged_const (u32) = ${rotations}`).result
-  equal([1, 2, 10, 30].map(judge), ['ok', 'warning', 'warning', 'warning'])
+
+  equal([1, 2, 10, 30].map(check), ['ok', 'warning', 'warning', 'warning'])
   is(checkTotemSettings('').result, 'skipped')
 })
 
-test("the clock is judged by that of a node, and by what the group says about the node's", () => {
-  const judge = (askedMs: number, respondedMs: number, wrongNode: number, quorum = true): string => {
+test("the clock check compares against a node's clock, taking the group's view of that clock into account", () => {
+  const check = (requestedMs: number, respondedMs: number, wrongNode: number, quorum = true): string => {
     const problems = [{ code: 'wrong-clock', message: '', hint: '', node: wrongNode, isCritical: false }]
-    return checkGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, respondedMs).result
+    return checkGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, requestedMs, respondedMs).result
   }
 
-  is(judge(0, 200_000, 2), 'ok', 'a slow answer')
-  is(judge(0, 10, 2), 'failed', 'this host is behind')
-  is(judge(100_000, 100_010, 1), 'failed', 'this host shares the wrong clock of the node')
-  is(judge(0, 10, 1), 'skipped', 'either clock may be wrong')
-  is(judge(100_000, 100_010, 2, false), 'skipped', 'no majority')
+  is(check(0, 200_000, 2), 'ok', 'a slow answer')
+  is(check(0, 10, 2), 'failed', 'this host is behind')
+  is(check(100_000, 100_010, 1), 'failed', 'this host shares the wrong clock of the node')
+  is(check(0, 10, 1), 'skipped', 'either clock may be wrong')
+  is(check(100_000, 100_010, 2, false), 'skipped', 'no majority')
 })
 
-test('the clock does not pass while the voters disagree, even if it has the time of the group', () => {
+test("the clock check fails while the voters disagree, even if the clock matches the group's time", () => {
   const problems = [{ code: 'clocks-disagree', message: '', hint: '', node: 2, isCritical: false }]
   is(checkGroupClock({ node: 1, quorum: true, timeMs: 5, problems }, 0, 10).result, 'failed')
 })

@@ -1,4 +1,4 @@
-// The alerts of the README of the job service, with a webhook that refuses its first request.
+// Runs the alert example from the job service's README against a webhook that rejects its first request.
 
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -12,10 +12,10 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { finish, start, urlsOf } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 
-test('the alert of the README arrives although the webhook answers 503 once', async () => {
-  const texts: string[] = []
+test("the README's alert is delivered even though the webhook returns 503 once", async () => {
+  const messages: string[] = []
   const webhook = createServer(async (request, response) => {
-    const count = texts.push(((await json(request)) as { text: string }).text)
+    const count = messages.push(((await json(request)) as { text: string }).text)
     response.writeHead(count === 1 ? 503 : 200).end()
   }).listen(0, '127.0.0.1')
   await once(webhook, 'listening')
@@ -23,8 +23,8 @@ test('the alert of the README arrives although the webhook answers 503 once', as
 
   try {
     const readme = readFileSync(new URL('../../../jobs/README.md', import.meta.url), 'utf8')
-    const [written = ''] = /^alert:\n[^`]+/m.exec(readme) ?? []
-    const recipe = written.replaceAll(
+    const [example = ''] = /^alert:\n[^`]+/m.exec(readme) ?? []
+    const recipe = example.replaceAll(
       'https://chat.example.org',
       `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`,
     )
@@ -36,9 +36,9 @@ test('the alert of the README arrives although the webhook answers 503 once', as
     const { replica } = nodes.node(1)
     await waitUntil(() => replica.state.jobs.lastRun === 2 && replica.state.jobs.openRuns === 0)
     const [failed, alert] = [...replica.state.jobs.runs].map(([, run]) => run)
-    equal([alert?.status, texts.length], ['succeeded', 2])
+    equal([alert?.status, messages.length], ['succeeded', 2])
 
-    const text = texts[1] as string
+    const text = messages[1] as string
     match(
       text,
       `reports/daily has started to fail on ${hostname()} (node ${failed?.node}, run 1): Exit code 1`,

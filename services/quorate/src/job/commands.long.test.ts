@@ -16,43 +16,44 @@ test.before(async (context) => {
 test.after(({ nodes }) => nodes.close())
 
 /** Runs a command that must succeed. Returns its output. */
-async function done(...args: string[]): Promise<string> {
+async function jobCommand(...args: string[]): Promise<string> {
   const { code, out, problems } = await finish('job', ...args)
   equal([code, problems], [0, []])
   return out.join('\n')
 }
 
 /** Returns the objects that a command prints with `--json`. */
-const objects = async (...args: string[]) =>
-  (await done(...args, '--json')).split('\n').map((line) => JSON.parse(line))
+const jobCommandJson = async (...args: string[]) =>
+  (await jobCommand(...args, '--json')).split('\n').map((line) => JSON.parse(line))
 
-test('a command is scheduled in one line, and the answer says when it runs', async () => {
+test('a command is scheduled in one line, and the output says when it will run', async () => {
   const options = ['--cron', '0 2 * * *', '--retries', '3']
 
-  const table = await done('add', 'backup', ...options, '--', 'echo', "it's", '$HOME')
+  const table = await jobCommand('add', 'backup', ...options, '--', 'echo', "it's", '$HOME')
   match(table, /^JOB .*\nbackup +0 2 \* \* \* +\d{4}-\d\d-\d\dT02:00:00Z +-/)
   match(table, /\nNext times: (\S+T02:00:00Z(, |$)){3}/)
 
-  const [{ spec }] = await objects('show', 'backup')
+  const [{ spec }] = await jobCommandJson('show', 'backup')
   equal(spec, { cron: '0 2 * * *', command: `echo 'it'\\''s' '$HOME'`, retries: 3 })
 
   const again = await finish('job', 'add', 'backup', '--', 'true')
   equal([again.code, again.problems.length], [4, 1])
   match(again.problems[0] ?? '', /--replace/)
 
-  await done('add', 'backup', '--replace', '--', 'exit 3 | cat')
-  equal((await objects('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
-  is(await done('delete', 'backup'), 'backup: deleted')
+  await jobCommand('add', 'backup', '--replace', '--', 'exit 3 | cat')
+  equal((await jobCommandJson('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
+
+  is(await jobCommand('delete', 'backup'), 'backup: deleted')
   is((await finish('job', 'delete', 'backup')).code, 3)
 })
 
-test('a schedule of another dialect is refused, with what was probably meant', async () => {
+test('a schedule in another cron dialect is rejected with a suggestion', async () => {
   const { code, problems } = await finish('job', 'add', 'aws', '--cron', '0 2 * * ? *', '--', 'true')
   is(code, 2)
   match(problems.join('\n'), /AWS.*'0 2 \* \* \*'/)
 })
 
-test('a command after -- is not taken for the name of the job', async () => {
+test('a command after -- is not mistaken for the job name', async () => {
   const { code, problems } = await finish(
     'job',
     'add',
@@ -71,33 +72,36 @@ test('a command after -- is not taken for the name of the job', async () => {
   equal([withDashes.code, withDashes.problems[0]], [2, 'Write the name of the job before --'])
 })
 
-test('a name that begins with a dash can stand between two --', async () => {
-  await done('add', '--', '-x', '--', 'echo', 'a')
-  is((await objects('ls')).find(({ name }) => name === '-x')?.spec.command, 'echo a')
+test('a name that starts with a dash can be given between two -- separators', async () => {
+  await jobCommand('add', '--', '-x', '--', 'echo', 'a')
+  is((await jobCommandJson('ls')).find(({ name }) => name === '-x')?.spec.command, 'echo a')
 })
 
 test('a command gets its environment, and --env can be repeated', async () => {
-  await done('add', 'greets', '--env', 'NAME=a=b', '--env', 'EMPTY=', '--', 'echo "$NAME$EMPTY"')
-  is(await done('run', 'greets', '--wait'), 'a=b')
+  await jobCommand('add', 'greets', '--env', 'NAME=a=b', '--env', 'EMPTY=', '--', 'echo "$NAME$EMPTY"')
+  is(await jobCommand('run', 'greets', '--wait'), 'a=b')
 })
 
 test('run --wait prints the output, and returns the exit code of the run', async () => {
-  await done('add', 'fails', '--', 'echo one; printf two; exit 7')
+  await jobCommand('add', 'fails', '--', 'echo one; printf two; exit 7')
+
   const run = await finish('job', 'run', 'fails', '--wait')
   equal([run.code, run.out.join('\n')], [7, 'one\ntwo'])
   match(run.problems[0] ?? '', /^Run \d+: failed\. Exit code 7$/)
-  is(await done('logs', 'fails'), 'one\ntwo')
+  is(await jobCommand('logs', 'fails'), 'one\ntwo')
 
-  const [{ id, status, exitCode }] = await objects('history', 'fails')
+  const [{ id, status, exitCode }] = await jobCommandJson('history', 'fails')
   equal([status, exitCode], ['failed', 7])
-  is(await done('logs', 'fails', `${id}`), 'one\ntwo')
-  match(await done('history', '--text', 'two'), /RUN .*EXIT.*\n.* fails .* failed .* 7 /)
-  is(await done('history', '--text', 'three'), (await done('history', '--text', 'three')).split('\n')[0])
+  is(await jobCommand('logs', 'fails', `${id}`), 'one\ntwo')
+  match(await jobCommand('history', '--text', 'two'), /RUN .*EXIT.*\n.* fails .* failed .* 7 /)
+  is(
+    await jobCommand('history', '--text', 'three'),
+    (await jobCommand('history', '--text', 'three')).split('\n')[0],
+  )
 })
 
-test('a warning is printed at once if no node can run a job', async () => {
+test('a warning is printed immediately if no node can run a job', async () => {
   const { code, problems } = await finish('job', 'add', 'foreign', '--user', 'daemon', '--', 'id')
-
   equal([code, problems.length], [0, 1])
   match(problems[0] ?? '', /^No node can run 'foreign' at present.*job-users/)
 
@@ -107,36 +111,37 @@ test('a warning is printed at once if no node can run a job', async () => {
   match(run.problems[1] ?? '', /job-users/)
   equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has started"])
 
-  await done('stop', 'foreign')
+  await jobCommand('stop', 'foreign')
   is(await run.code, 1)
 })
 
 test('logs --follow prints the output of a run until the run is stopped', async () => {
-  await done('add', 'lasts', '--', 'echo begun; sleep 1000')
-  await done('run', 'lasts')
-  await waitUntil(async () => (await objects('show', 'lasts'))[0].last.output.end > 0)
+  await jobCommand('add', 'lasts', '--', 'echo begun; sleep 1000')
+  await jobCommand('run', 'lasts')
+  await waitUntil(async () => (await jobCommandJson('show', 'lasts'))[0].last.output.end > 0)
+
   const logs = start(['job', 'logs', 'lasts', '-f'])
   await waitUntil(() => logs.out.length === 1)
+  is(await jobCommand('logs', 'lasts'), 'begun')
 
-  is(await done('logs', 'lasts'), 'begun')
-  is(await done('stop', 'lasts'), 'lasts: stopped')
+  is(await jobCommand('stop', 'lasts'), 'lasts: stopped')
   equal([await logs.code, logs.out], [0, ['begun']])
-  is(await done('stop', 'lasts'), 'lasts: no run to stop')
-  is((await objects('history', 'lasts'))[0].status, 'stopped')
+  is(await jobCommand('stop', 'lasts'), 'lasts: no run to stop')
+  is((await jobCommandJson('history', 'lasts'))[0].status, 'stopped')
 })
 
 test('show prints a job in the format of `job apply`, without control characters', async () => {
-  await done('add', 'odd', '--every', '1h', '--', 'echo \x9b2J')
+  await jobCommand('add', 'odd', '--every', '1h', '--', 'echo \x9b2J')
   match(
-    await done('show', 'odd'),
+    await jobCommand('show', 'odd'),
     /^odd:\n {2}every: 1h\n {2}command: .*echo \ufffd2J.*\n\nchanged .* by ann\nnext .*\nnodes +1, 2, 3\n/,
   )
 })
 
 test('the output of a job cannot control a terminal', async () => {
-  await done('add', 'noisy', '--', String.raw`printf '\033[8mhidden\r\t\033]0;title\007\302\2332J\r\n'`)
+  await jobCommand('add', 'noisy', '--', String.raw`printf '\033[8mhidden\r\t\033]0;title\007\302\2332J\r\n'`)
   const output = '\x1b[8mhidden\r\t\x1b]0;title\x07\x9b2J\r'
-  is(await done('run', 'noisy', '--wait'), output)
+  is(await jobCommand('run', 'noisy', '--wait'), output)
 
   const shown = '\ufffd[8mhidden\ufffd\t\ufffd]0;title\ufffd\ufffd2J\r\n'
   is(await text(openTerminal('job logs noisy').stdout), shown)
@@ -149,21 +154,21 @@ test('an unknown job is an error for all commands', async () => {
   }
 })
 
-test('a warning is printed at once if the time of a job has passed', async () => {
+test("a warning is printed immediately if a job's time has passed", async () => {
   const { code, problems } = await finish('job', 'add', 'late', '--at', '2020-01-01T00:00:00Z', '--', 'true')
   equal([code, problems], [0, ["'late' runs only by hand now, because its time has passed"]])
 })
 
 test('a paused job has no next time', async () => {
-  await done('add', 'hourly', '--every', '1h', '--', 'true')
-  await done('pause', 'hourly')
-  match(await done('ls', 'hour'), /hourly +every 1h +paused/)
+  await jobCommand('add', 'hourly', '--every', '1h', '--', 'true')
+  await jobCommand('pause', 'hourly')
+  match(await jobCommand('ls', 'hour'), /hourly +every 1h +paused/)
 
-  await done('resume', 'hourly')
-  match(await done('ls', 'hour'), /hourly +every 1h +\d{4}-/)
+  await jobCommand('resume', 'hourly')
+  match(await jobCommand('ls', 'hour'), /hourly +every 1h +\d{4}-/)
 })
 
-test('a command is refused without a token, and the error says what to do', async () => {
+test('adding a command without a token is denied, and the error says what to do', async () => {
   delete process.env['QUORATE_TOKEN']
   const { code, problems } = await finish('job', 'add', 'shell', '--', 'id')
   process.env['QUORATE_TOKEN'] = token
@@ -190,7 +195,7 @@ for (const [args, message] of [
   [['add', 'x'], /missing required argument 'command'/],
   [['run', 'x', '--wait', '--json'], /'--wait' cannot be used with option '--json'/],
 ] as const) {
-  test(`wrong arguments give exit code 2 and an explanation: ${args.join(' ')}`, async () => {
+  test(`invalid arguments exit with code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, problems } = await finish('job', ...args)
     is(code, 2)
     match(problems.join('\n'), message)

@@ -12,13 +12,13 @@ const translate = (crontab: string, options: Partial<CrontabOptions> = {}) => {
 }
 
 /** Returns the job of a crontab with a single entry. */
-function jobOf(crontab: string): JobSpec {
+function translateEntry(crontab: string): JobSpec {
   const [job, ...others] = Object.values(translate(crontab).jobs)
   is(others.length, 0)
   return job as JobSpec
 }
 
-test('each entry becomes a job, named after its program', () => {
+test('each entry becomes a job, named after its executable', () => {
   const crontab = `
 # Nightly
 0 2 * * *	/usr/local/bin/backup.sh /data
@@ -33,21 +33,23 @@ test('each entry becomes a job, named after its program', () => {
   match(translate(crontab).text, /^# Nightly\nbackup\.sh:\n/)
 })
 
-test('a job that runs all programs in a folder is named after the folder', () => {
+test('a job that runs all scripts in a folder is named after the folder', () => {
   const { jobs } = translate(
     `
 17 * * * * root cd / && run-parts --report /etc/cron.hourly
 25 6 * * * root test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }`,
     { hasUsers: true },
   )
+
   equal(Object.keys(jobs), ['cron.hourly', 'cron.daily'])
 })
 
-test('a job is not named after the words before its program', () => {
+test('a job is not named after the words that precede its executable', () => {
   const { jobs } = translate(`
 57 0 * * 0 if [ -x /usr/share/mdadm/checkarray ] && [ $(date +\\%d) -le 7 ]; then /usr/share/mdadm/checkarray --all; fi
 2 * * * * if [ -x /usr/sbin/logcheck ]; then nice -n10 /usr/sbin/logcheck; fi
 0 4 * * * nice -n 19 ionice -c3 /opt/backup.sh`)
+
   equal(Object.keys(jobs), ['checkarray', 'logcheck', 'backup.sh'])
 })
 
@@ -60,6 +62,7 @@ test('a job is not named after an interpreter, a wrapper, a check or a delay', (
     'flock -n /run/x.lock /usr/bin/nice bash /srv/sync.sh': 'sync.sh',
     "perl -e 'print 1'": 'perl',
   }
+
   for (const [command, name] of Object.entries(names)) {
     equal(Object.keys(translate(`@daily ${command}`).jobs), [name])
   }
@@ -97,25 +100,26 @@ test('a crontab whose lines name users is recognized by its path, or by the name
   }
 })
 
-test('the user of a command is named in its line, or given for the whole crontab', () => {
+test("a command's user comes from its line, or is set for the whole crontab", () => {
   const system = translate('0 2 * * * www-data php cron.php', { hasUsers: true })
   equal(system.jobs, { 'cron.php': { cron: '0 2 * * *', command: 'php cron.php', user: 'www-data' } })
   equal(translate('0 2 * * * true', { user: 'ann' }).jobs['true']?.user, 'ann')
 })
 
-test('the crontab of a user is recognized by its path', () => {
+test("a user's crontab is recognized by its path", () => {
   const files = ['/var/spool/cron/crontabs/ann', 'web1/var/spool/cron/ann', '/home/ann/crontab', '-']
   equal(files.map(findCrontabOwner), ['ann', 'ann', undefined, undefined])
 })
 
-test('a day and a weekday must both match if one of them begins with *', () => {
+test('the day and the weekday must both match if either starts with *', () => {
   const schedules = {
     '0 0 1-7 * */7': '0 0 1-7 * +*/7',
     '0 0 */2 * 1': '0 0 */2 * +1',
     '0 0 13 * 5': '0 0 13 * 5',
     '0 0 */2 * *': '0 0 */2 * *',
   }
-  for (const [unix, ours] of Object.entries(schedules)) is(jobOf(`${unix} true`).cron, ours)
+
+  for (const [unix, ours] of Object.entries(schedules)) is(translateEntry(`${unix} true`).cron, ours)
 })
 
 test('variables apply to the lines after them', () => {
@@ -126,6 +130,7 @@ RANDOM_DELAY=5
 HOME=/srv
 GREETING="hello you"
 0 2 * * * second`)
+
   equal(jobs, {
     first: { cron: '0 1 * * *', command: 'first' },
     second: {
@@ -141,7 +146,7 @@ GREETING="hello you"
 
 test('the shell and the standard input of a command are kept', () => {
   const run = (crontab: string): string =>
-    execFileSync('sh', ['-c', jobOf(crontab).command as string], { encoding: 'utf8' })
+    execFileSync('sh', ['-c', translateEntry(crontab).command as string], { encoding: 'utf8' })
 
   is(run(`* * * * * echo "it's 10\\%"`), "it's 10%\n")
   is(run("* * * * * cat # quietly%it's%two lines"), "it's\ntwo lines\n")
@@ -150,8 +155,8 @@ test('the shell and the standard input of a command are kept', () => {
   is(run("* * * * * printf '\\%s' 'a\\\\.b'"), 'a\\.b')
   is(run('* * * * * cat; echo \\\\%a'), 'a\n\\\n')
   is(run('SHELL=/bin/bash\n* * * * * [[ 1 == 1 ]] && echo "$0"'), '/bin/bash\n')
-  equal(jobOf('SHELL=/bin/bash\n* * * * * flock -c true lock').env, { SHELL: '/bin/bash' })
-  is(jobOf('SHELL=/bin/sh\n* * * * * true').env, undefined)
+  equal(translateEntry('SHELL=/bin/bash\n* * * * * flock -c true lock').env, { SHELL: '/bin/bash' })
+  is(translateEntry('SHELL=/bin/sh\n* * * * * true').env, undefined)
 })
 
 test('comments say what could not be translated', () => {
@@ -165,13 +170,13 @@ test('comments say what could not be translated', () => {
   )
 })
 
-test('a range that ends with `sun` is not translated, because it is empty for cron', () => {
+test('a range that ends with `sun` is not translated, because cron treats it as empty', () => {
   const { text, jobs } = translate('0 2 * * fri-sun weekend\n0 2 * * sun-tue begin\n')
   equal(Object.keys(jobs), ['begin'])
   match(text, /^# 0 2 \* \* fri-sun weekend: not translated, because /)
 })
 
-test('comments say which lines mean something else to another cron', () => {
+test('comments flag lines that other cron implementations interpret differently', () => {
   match(translate('CRON_TZ=Asia/Tokyo\n0 2 * * * true\n').text, /^# CRON_TZ=Asia\/Tokyo: .* Debian/)
 
   const warning = /ignores this crontab/
@@ -181,7 +186,7 @@ test('comments say which lines mean something else to another cron', () => {
   }
 })
 
-test('variables that look like passwords are found, but not those that say where a password is', () => {
+test('variables that look like passwords are detected, but paths to passwords are not', () => {
   const crontab = `
 PGPASSWORD=hunter2
 api_key = "abc"
@@ -193,13 +198,13 @@ KEYBOARD=de
 HOME_PAGE=https://example.org:8443/a@b
 # 0 1 * * * OLD_PASSWORD=hunter2 backup
 0 2 * * * MYSQL_PWD=hunter2 TOKEN=$(cat /etc/token) PGPASSWORD=again backup`
+
   equal(findSecrets(crontab), ['PGPASSWORD', 'api_key', 'DATABASE', 'MYSQL_PWD'])
 })
 
-test('a line that disables itself gets a warning, also as a comment above its job', () => {
-  const warn = (command: string): string[] => {
+test('a line that disables itself gets a warning, which also appears as a comment above its job', () => {
+  const collectWarnings = (command: string): string[] => {
     const warnings: string[] = []
-
     const { text, jobs } = translate(`0 2 * * * ${command}\n`, { warn: (line) => warnings.push(line) })
 
     is(Object.keys(jobs).length, 1)
@@ -220,13 +225,15 @@ test('a line that disables itself gets a warning, also as a comment above its jo
     '[ -d "/run/systemd/system/" ] || work',
     '[ -d /run/systemd/system ] && exit 0; work',
   ]) {
-    match(warn(command).join(), /systemd/, command)
+    match(collectWarnings(command).join(), /systemd/, command)
   }
 
-  const daily = warn('test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }')
+  const daily = collectWarnings(
+    'test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }',
+  )
   match(daily.join(), /anacron.*systemd/)
   for (const command of ['systemctl reload nginx', '[ -d /run/systemd/system ] && systemctl reload nginx']) {
-    equal(warn(command), [], command)
+    equal(collectWarnings(command), [], command)
   }
 })
 

@@ -11,7 +11,7 @@ import { finish, type Nodes, openTerminal, start } from '../program.test-support
 import { openJobNodes } from './nodes.test-support.ts'
 import { parseJobFile } from './yaml.ts'
 
-const test = suite<{ nodes: Nodes }>('files of jobs')
+const test = suite<{ nodes: Nodes }>('job files')
 
 test.before(async (context) => {
   context.nodes = await openJobNodes()
@@ -19,7 +19,7 @@ test.before(async (context) => {
 
 test.after(({ nodes }) => nodes.close())
 
-const exported = async (): Promise<string> => (await finish('job', 'export')).out.join('\n')
+const exportJobs = async (): Promise<string> => (await finish('job', 'export')).out.join('\n')
 
 async function apply(file: string, ...options: string[]) {
   const { code, out, problems } = start(['job', 'apply', '-', ...options], { input: file })
@@ -27,7 +27,7 @@ async function apply(file: string, ...options: string[]) {
 }
 
 /** Like `apply`, but leaves out the next times, which depend on the date. */
-async function applyTimeless(file: string, ...options: string[]) {
+async function applyWithoutTimes(file: string, ...options: string[]) {
   const result = await apply(file, ...options)
   return { ...result, text: result.text.replace(/\n +# Next times: .*/g, '') }
 }
@@ -39,18 +39,19 @@ verify:
   after: backup
   command: pg_restore`
 
-test('apply shows the changes that a file causes, and makes them', async () => {
+test("apply shows a file's changes and then makes them", async () => {
   const added = first.replaceAll(/^/gm, '+')
-  equal(await applyTimeless(first, '--dry-run'), { code: 0, text: added, problems: '' })
-  is(await exported(), '{}')
-  equal(await applyTimeless(first, '--yes'), { code: 0, text: `${added}\n2 jobs changed`, problems: '' })
-  is((await apply(await exported(), '--yes')).text, 'All jobs in the file are up to date')
+  equal(await applyWithoutTimes(first, '--dry-run'), { code: 0, text: added, problems: '' })
+  is(await exportJobs(), '{}')
+
+  equal(await applyWithoutTimes(first, '--yes'), { code: 0, text: `${added}\n2 jobs changed`, problems: '' })
+  is((await apply(await exportJobs(), '--yes')).text, 'All jobs in the file are up to date')
 
   const second = 'backup: { cron: 0 3 * * *, command: pg_dump }'
   const changed = ' backup:\n-  cron: 0 2 * * *\n+  cron: 0 3 * * *\n   command: pg_dump'
-  is((await applyTimeless(second, '--yes')).text, `${changed}\n1 job changed`)
+  is((await applyWithoutTimes(second, '--yes')).text, `${changed}\n1 job changed`)
   match((await apply(second, '--prune', '--yes')).text, /^-verify:\n(-.*\n)+1 job changed$/)
-  is(await exported(), 'backup:\n  cron: 0 3 * * *\n  command: pg_dump')
+  is(await exportJobs(), 'backup:\n  cron: 0 3 * * *\n  command: pg_dump')
 })
 
 test('a file without jobs deletes nothing', async () => {
@@ -61,33 +62,33 @@ test('a file without jobs deletes nothing', async () => {
 })
 
 test('apply shows the next three times of each job before it changes anything', async () => {
-  const timesOf = async (fields: string): Promise<string | undefined> =>
+  const previewTimes = async (fields: string): Promise<string | undefined> =>
     /^ {3}# Next times: (.*)$/m.exec((await apply(`a: {command: x, ${fields}}`, '--dry-run')).text)?.[1]
 
   is(
-    await timesOf('cron: 0 0 2 1 1-6 * 2099'),
+    await previewTimes('cron: 0 0 2 1 1-6 * 2099'),
     '2099-01-01T02:00:00Z, 2099-02-01T02:00:00Z, 2099-03-01T02:00:00Z',
   )
-  is(await timesOf("cron: 0 0 2 1 1-6 * 2099, expires: '2099-01-15T00:00:00Z'"), '2099-01-01T02:00:00Z')
-  is(await timesOf("at: '2099-01-01T03:00:00+01:00'"), '2099-01-01T02:00:00Z')
-  is(await timesOf("at: '2001-01-01T00:00:00Z'"), 'none')
-  is(await timesOf('after: b'), undefined)
+  is(await previewTimes("cron: 0 0 2 1 1-6 * 2099, expires: '2099-01-15T00:00:00Z'"), '2099-01-01T02:00:00Z')
+  is(await previewTimes("at: '2099-01-01T03:00:00+01:00'"), '2099-01-01T02:00:00Z')
+  is(await previewTimes("at: '2001-01-01T00:00:00Z'"), 'none')
+  is(await previewTimes('after: b'), undefined)
 
   const [, added] =
     /Next times: (.*)/.exec((await finish('job', 'add', 'a', '--every', '1d', '--', 'y')).out.join()) ?? []
-  is(await timesOf('every: 1d'), added)
+  is(await previewTimes('every: 1d'), added)
   is((await finish('job', 'delete', 'a')).code, 0)
 })
 
-test('apply changes nothing without a yes', async () => {
-  const unasked = await apply(first)
+test('apply changes nothing without confirmation', async () => {
+  const unconfirmed = await apply(first)
   equal(
-    [unasked.code, unasked.problems.split('\n')[0]],
+    [unconfirmed.code, unconfirmed.problems.split('\n')[0]],
     [2, 'Add --yes to make these changes without confirmation.'],
   )
 })
 
-test('a file with a mistake is refused as a whole, and the error names the job and the field', async () => {
+test('an invalid file is rejected as a whole, and the error names the job and the field', async () => {
   for (const [file, problem] of [
     [
       'good: {command: x}\nbad: {command: x, retries: many}',
@@ -105,10 +106,10 @@ test('a file with a mistake is refused as a whole, and the error names the job a
     is(code, 1)
     match(problems, problem)
   }
-  is(await exported(), '{}')
+  is(await exportJobs(), '{}')
 })
 
-test('a file that does not exist is named with its whole path', async () => {
+test('the error for a missing file shows its full path', async () => {
   for (const command of [['apply'], ['import', 'crontab']]) {
     const { code, problems } = await finish('job', ...command, '/nowhere/jobs.yaml')
     equal([code, problems], [1, ['There is no file /nowhere/jobs.yaml']])
@@ -122,10 +123,10 @@ test('a crontab whose lines seem to name users is translated only with --system 
     return { code: await code, text: out.join('\n'), problems: problems.join('\n') }
   }
 
-  const refused = await translate()
+  const rejected = await translate()
 
-  equal([refused.code, refused.text], [2, ''])
-  match(refused.problems, /add --system/)
+  equal([rejected.code, rejected.text], [2, ''])
+  match(rejected.problems, /add --system/)
   match((await translate('--system')).text, /command: pg_dump\n {2}user: root$/)
   match((await translate('--user', 'ann')).text, /command: root pg_dump\n {2}user: ann$/)
 })
@@ -133,7 +134,6 @@ test('a crontab whose lines seem to name users is translated only with --system 
 test('a file can reverse a chain of jobs that run one after the other', async () => {
   const chain = (names: readonly string[]): string =>
     names.map((name, i) => `${name}: {command: x${i === 0 ? '' : `, after: ${names[i - 1]}`}}`).join('\n')
-
   const names = Array.from({ length: 40 }, (_, i) => `job${i}`)
 
   is((await apply(chain(names), '--yes')).problems, '')
@@ -141,13 +141,13 @@ test('a file can reverse a chain of jobs that run one after the other', async ()
   is((await apply('last: {command: x}', '--prune', '--yes')).problems, '')
 })
 
-test('after a change has failed, no further change begins, and the error says what to do', async () => {
+test('apply starts no further changes after one fails, and the error says what to do', async () => {
   const jobs = Array.from({ length: 200 }, (_, i) => `job${i}: {command: x}`)
 
   const running = start(['job', 'apply', '-'], {
     isStdinTerminal: true,
     input: jobs.join('\n'),
-    // Somebody else adds a job while the question is open.
+    // Somebody else adds a job while the prompt is open.
     ask: async () => {
       await finish('job', 'add', 'job0', '--', 'y')
       return 'yes'
@@ -174,7 +174,7 @@ test('apply warns if a job is to run after a job that does not exist', async () 
   )
 })
 
-test('on a terminal, apply asks for confirmation, and ends after the changes', async () => {
+test('on a terminal, apply asks for confirmation and exits after the changes', async () => {
   await finish('job', 'add', 'old', '--', 'true')
   const file = join(temporaryFolder('jobs'), 'jobs.yaml')
   writeFileSync(file, 'new: {command: x}')
@@ -184,10 +184,10 @@ test('on a terminal, apply asks for confirmation, and ends after the changes', a
   terminal.stdin.write('yes\n')
 
   match(await text(terminal.stdout), /Change \d+ jobs?\? \[y\/N\] .* changed\r\n$/s)
-  is(await exported(), 'new:\n  command: x')
+  is(await exportJobs(), 'new:\n  command: x')
 })
 
-test('import warns about a password, without repeating it', async () => {
+test('import warns about a password without printing it', async () => {
   const input = 'PGPASSWORD=hunter2\n0 2 * * * pg_dump\n'
 
   const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
@@ -205,15 +205,15 @@ test('import warns about a line that does nothing under systemd', async () => {
   match(problems[0] ?? '', /^The job 'scrub' .*systemd/)
 })
 
-test('a file exports, sets and keeps the paused state', async () => {
+test('a job file can set, export and preserve the paused state', async () => {
   const show = async (): Promise<string> => (await finish('job', 'export', 'nap')).out.join('\n')
 
   await apply('nap: { command: sleep, paused: true }', '--yes')
-
   is(await show(), 'nap:\n  command: sleep\n  paused: true')
   for (const file of [await show(), 'nap: { command: sleep }']) {
     match((await apply(file, '--yes')).text, 'up to date')
   }
+
   match(
     (await apply('nap: { command: sleep, paused: false }', '--yes')).text,
     '-  paused: true\n+  paused: false',
@@ -248,7 +248,7 @@ test('a definition that cannot work is rejected', async () => {
   is((await apply('spread: { command: a, every: 1m, delay: 2m, overlap: allow }', '--dry-run')).code, 0)
 })
 
-test('a job whose cause cannot occur is reported', async () => {
+test('a job whose trigger can never occur is reported', async () => {
   const file = `cause: { command: a }
 cause-next: { command: a, after: cause }
 cause-late: { command: a, after: cause, on: overdue }`
@@ -260,12 +260,12 @@ cause-late: { command: a, after: cause, on: overdue }`
   await waitUntil(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
 })
 
-test('import reads the files of a directory that cron reads', async () => {
+test('importing a directory reads the same files as cron does', async () => {
   const directory = join(temporaryFolder('cron'), 'etc/cron.d')
-
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, 'one'), 'MODE=fast\n0 1 * * * ann backup\n')
   for (const name of ['two', 'two.dpkg-old']) writeFileSync(join(directory, name), '0 2 * * * bob backup\n')
+
   const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
 
   equal(parseJobFile(out.join('\n'), 'imported'), {
@@ -276,12 +276,12 @@ test('import reads the files of a directory that cron reads', async () => {
   match((await finish('job', 'apply', directory)).problems.join(), /is a directory/)
 })
 
-test('logs prints the run that has failed, of a job that runs on every node', async () => {
+test('for a job on every node, logs prints the run that failed', async () => {
   const marker = join(temporaryFolder('every'), 'first')
   const command = `echo run $QUORATE_RUN; [ $((QUORATE_RUN % 3)) != $(cat ${marker}) ]`
   await apply(JSON.stringify({ fleet: { nodes: 'every', command } }), '--yes')
 
-  // Another run fails each time, so the newest is not always the failed one.
+  // A different run fails each time, so the newest is not always the failed one.
   for (const remainder of [0, 1]) {
     writeFileSync(marker, `${remainder}`)
     await finish('job', 'run', 'fleet', '--wait')

@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { followRun } from './follow.ts'
 
-test('if output is missing in the middle of a line, the text after it begins a new line', async () => {
+test('output resumes on a new line after a gap in the middle of a line', async () => {
   const events: RunEvent[] = [
     { type: 'output', text: 'one\ntw', missed: 0 },
     { type: 'output', text: 'ee\nfour\n', missed: 5 },

@@ -1,4 +1,4 @@
-// Jobs with a `lock`, on three nodes with the real lock service. Each node has one place.
+// Jobs with a `lock`, on three nodes with the real lock service. Each node has one run slot.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -37,7 +37,7 @@ test.after(async ({ nodes, folder }) => {
 
 const stateOf = ({ nodes }: Context) => nodes.node(1).replica.state
 const jobsOf = ({ nodes }: Context) => nodes.node(1).replica.part('jobs').submit
-const find = (context: Context, id: number): Run =>
+const getRun = (context: Context, id: number): Run =>
   [...stateOf(context).jobs.runs].find(([, run]) => run.id === id)?.[1] as Run
 
 /** Starts a new job. Returns the id of its run. */
@@ -47,9 +47,9 @@ async function start(context: Context, spec: JobSpec): Promise<number> {
   return (await jobsOf(context).run({ name, by: 'ann' })).runs[0] as number
 }
 
-async function ended(context: Context, id: number): Promise<Run> {
-  await waitUntil(() => find(context, id).endedMs !== null)
-  return find(context, id)
+async function waitForResult(context: Context, id: number): Promise<Run> {
+  await waitUntil(() => getRun(context, id).endedMs !== null)
+  return getRun(context, id)
 }
 
 const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
@@ -58,7 +58,7 @@ const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
 const untilWaiting = (context: Context, count: number) =>
   waitUntil(() => stateOf(context).locks.waiting === count)
 
-test('runs that wait for their locks take no place, and use up no attempts', async (context) => {
+test('runs that wait for a lock occupy no slot and use up no attempts', async (context) => {
   const locks = ['a', 'a', 'a', 'b', 'c', 'd', 'e']
   const held = await Promise.all([...new Set(locks)].map((lock) => hold(context, lock)))
   const runs = []
@@ -66,60 +66,60 @@ test('runs that wait for their locks take no place, and use up no attempts', asy
   for (const lock of locks) runs.push(await start(context, { lock, whenLost: 'fail' }))
   await untilWaiting(context, locks.length)
 
-  match(find(context, runs[0] as number).message, "Waits for the lock 'a'")
-  is((await ended(context, await start(context, {}))).status, 'succeeded')
+  match(getRun(context, runs[0] as number).message, "Waits for the lock 'a'")
+  is((await waitForResult(context, await start(context, {}))).status, 'succeeded')
 
   for (const { release } of held) release()
   for (const run of runs) {
-    const { status, attempt } = await ended(context, run)
+    const { status, attempt } = await waitForResult(context, run)
     equal([status, attempt], ['succeeded', 1])
   }
 })
 
-test('a run keeps its turn among the others that wait for its lock', async (context) => {
+test("a run keeps its position in the lock's queue", async (context) => {
   const first = await hold(context, 'turn')
   const run = await start(context, { lock: 'turn' })
-
   await untilWaiting(context, 1)
   const later = hold(context, 'turn')
   await untilWaiting(context, 2)
+
   first.release()
   const { release } = await later
 
-  ok(find(context, run).startedMs !== null)
+  ok(getRun(context, run).startedMs !== null)
 
   release()
-  await ended(context, run)
+  await waitForResult(context, run)
 })
 
-test('a run does not hold its lock while it waits for a place', async (context) => {
+test('a run does not hold its lock while it waits for a slot', async (context) => {
   const first = await hold(context, 'full')
   const run = await start(context, { lock: 'full' })
-
   await untilWaiting(context, 1)
+
   const file = join(context.folder, 'end')
   for (const _ of context.nodes.nodes) {
     const other = await start(context, { command: `until test -e ${file}; do sleep 0.02; done` })
-    await waitUntil(() => find(context, other).status === 'running')
+    await waitUntil(() => getRun(context, other).status === 'running')
   }
 
   first.release()
   const { release } = await hold(context, 'full')
-  is(find(context, run).status, 'waiting')
+  is(getRun(context, run).status, 'waiting')
 
   release()
   writeFileSync(file, '')
-  is((await ended(context, run)).status, 'succeeded')
+  is((await waitForResult(context, run)).status, 'succeeded')
 })
 
-test('a run that is stopped leaves the queue of its lock', async (context) => {
+test("a stopped run leaves the lock's queue", async (context) => {
   const { release } = await hold(context, 'stop')
   const run = await start(context, { lock: 'stop' })
-
   await untilWaiting(context, 1)
+
   await jobsOf(context).stopRun({ run, by: 'ann' })
 
-  is((await ended(context, run)).status, 'stopped')
+  is((await waitForResult(context, run)).status, 'stopped')
 
   await untilWaiting(context, 0)
   release()

@@ -6,6 +6,7 @@ export async function openJobNodes(): Promise<Nodes> {
   const nodes = await openNodes()
   process.env['QUORATE_URL'] = urlsOf(nodes).join(' ')
   process.env['QUORATE_TOKEN'] = token
+
   const { replica } = nodes.node(1)
   await waitUntil(
     () => [...replica.state.jobs.nodes].filter(([, { labels }]) => labels.includes('command')).length === 3,

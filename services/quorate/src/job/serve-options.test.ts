@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import { equal, throws } from 'uvu/assert'
 import { addJobOptions } from './serve-options.ts'
 
-test('the names in a list may have spaces after their commas', () => {
+test('a list of names may have spaces after its commas', () => {
   const cli = addJobOptions(createCli('serve', ''))
 
   cli.parse(['--job-tags', 'db, ssd', '--job-kinds', 'command, request'], { from: 'user' })
@@ -15,6 +15,7 @@ test('a tag that no job can require is rejected', () => {
   const cli = addJobOptions(createCli('serve', ''))
     .exitOverride()
     .configureOutput({ writeErr() {} })
+
   for (const tags of ['', 'db,', 'a b', 'x'.repeat(101)]) {
     throws(() => cli.parse(['--job-tags', tags], { from: 'user' }), /Each tag must have/)
   }

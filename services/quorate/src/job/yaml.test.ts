@@ -13,7 +13,6 @@ test('the documentation shows a valid file', () => {
 
 test('the documentation describes all fields of a job', () => {
   const cells = [...documentation.matchAll(/^\| (`.*?`) \|/gm)].map(([, cell = '']) => cell)
-
   const described = cells.flatMap((cell) => [...cell.matchAll(/`(\w+)`/g)].map(([, field]) => field))
 
   equal(
@@ -22,7 +21,7 @@ test('the documentation describes all fields of a job', () => {
   )
 })
 
-test('a value that YAML could read as something else stays a text', () => {
+test('a string stays a string even if YAML could parse it as another type', () => {
   const jobs = { a: { cron: '* * * * *', command: 'yes: no\n', env: { PORT: '80', ON: 'true', EMPTY: '' } } }
   equal(parseJobFile(formatJobFile(jobs), 'jobs.yaml'), jobs)
 })
@@ -48,7 +47,7 @@ test('many jobs can refer to the same YAML anchor', () => {
   equal(jobs['job199'], { command: 'x', env: { LANG: 'C' } })
 })
 
-test('aliases cannot unfold a short file into millions of values', () => {
+test('aliases cannot expand a short file into millions of values', () => {
   const levels = Array.from({ length: 6 }, (_, i) => `&l${i + 1} [${Array(10).fill(`*l${i}`).join(', ')}]`)
   throws(
     () => parseJobFile(`a: { handler: x, input: [&l0 [0], ${levels}] }`, 'jobs.yaml'),

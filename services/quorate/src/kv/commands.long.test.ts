@@ -16,31 +16,32 @@ test.before(async (context) => {
 test.after(({ nodes }) => nodes.close())
 
 /** Runs a command that must succeed. Returns its output. */
-async function done(...args: string[]): Promise<readonly string[]> {
+async function kvCommand(...args: string[]): Promise<readonly string[]> {
   const { code, out, problems } = await finish('kv', ...args)
   equal([code, problems], [0, []])
   return out
 }
 
 /** Returns what `get` writes into a pipe. */
-async function printed(key: string): Promise<string> {
+async function readText(key: string): Promise<string> {
   const running = start(['kv', 'get', key])
   is(await running.code, 0)
   return running.stdout()
 }
 
 test('a key can be put, read, listed and deleted', async () => {
-  match((await done('put', 'app/size', '10'))[0] ?? '', /^app\/size: revision \d+$/)
-  equal(await done('get', 'app/size'), ['10'])
-  equal(await done('ls', 'app/'), ['app/size = 10'])
+  match((await kvCommand('put', 'app/size', '10'))[0] ?? '', /^app\/size: revision \d+$/)
+  equal(await kvCommand('get', 'app/size'), ['10'])
+  equal(await kvCommand('ls', 'app/'), ['app/size = 10'])
 
-  const { revision, ...rest } = JSON.parse((await done('get', 'app/size', '--json'))[0] ?? '')
+  const { revision, ...rest } = JSON.parse((await kvCommand('get', 'app/size', '--json'))[0] ?? '')
   equal([revision > 0, rest], [true, { key: 'app/size', value: '10', expiresAtMs: null }])
-  equal(await done('delete', 'app/size'), ['app/size: deleted'])
-  equal(await done('ls', 'app/'), [])
+
+  equal(await kvCommand('delete', 'app/size'), ['app/size: deleted'])
+  equal(await kvCommand('ls', 'app/'), [])
 })
 
-test('exit codes say whether a key is missing or has another revision', async () => {
+test('exit codes distinguish a missing key from a revision mismatch', async () => {
   for (const command of ['get', 'delete']) {
     equal(await finish('kv', command, 'no/key'), {
       code: 3,
@@ -49,34 +50,35 @@ test('exit codes say whether a key is missing or has another revision', async ()
     })
   }
 
-  const { revision } = JSON.parse((await done('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
+  const { revision } = JSON.parse((await kvCommand('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
   const late = await finish('kv', 'put', 'cas', 'b', '--if-absent')
   equal([late.code, late.problems], [4, [`The key has revision ${revision}`]])
 
-  await done('put', 'cas', 'b', '--if-revision', `${revision}`)
+  await kvCommand('put', 'cas', 'b', '--if-revision', `${revision}`)
   is((await finish('kv', 'delete', 'cas', '--if-revision', `${revision}`)).code, 4)
-  equal(await done('get', 'cas'), ['b'])
+  equal(await kvCommand('get', 'cas'), ['b'])
 })
 
 test('a key that browsers would remove from URLs can be used', async () => {
   for (const key of ['.', '..', '...']) {
-    await done('put', key, `is ${key}`)
-    equal(await done('get', key), [`is ${key}`])
+    await kvCommand('put', key, `is ${key}`)
+    equal(await kvCommand('get', key), [`is ${key}`])
   }
 })
 
-test('an empty standard input is refused, because the value may have been forgotten', async () => {
+test('empty standard input is rejected, because the value may have been forgotten', async () => {
   is((await finish('kv', 'put', 'kept', 'a')).code, 0)
   is((await finish('kv', 'put', 'kept')).code, 2)
   equal((await finish('kv', 'get', 'kept')).out, ['a'])
   is((await finish('kv', 'put', 'kept', '')).code, 0)
 })
 
-test('a text file that is put from the standard input is printed as it was', async () => {
+test('text from standard input is printed back unchanged', async () => {
   is(await start(['kv', 'put', 'file'], { input: 'a\nb\n' }).code, 0)
-  is(await printed('file'), 'a\nb\n')
+  is(await readText('file'), 'a\nb\n')
+
   is(await start(['kv', 'put', 'marked'], { input: '\ufeffa' }).code, 0)
-  is(await printed('marked'), '\ufeffa')
+  is(await readText('marked'), '\ufeffa')
 
   const typed = start(['kv', 'put', 'file'], { isStdinTerminal: true })
   equal([await typed.code, typed.problems[0]], [2, 'VALUE is missing.'])
@@ -90,23 +92,22 @@ async function readBytes(key: string): Promise<Buffer> {
   return running.bytes()
 }
 
-test('a large binary file comes back byte for byte, also after a rollback', async () => {
+test('a large binary file comes back byte for byte, even after a rollback', async () => {
   is(await start(['kv', 'put', 'binary'], { input: binary }).code, 0)
-  equal(await done('ls', 'binary'), ['binary = (300,000 bytes of binary data)'])
+  equal(await kvCommand('ls', 'binary'), ['binary = (300,000 bytes of binary data)'])
 
-  await done('put', 'binary', 'text')
-  await done('rollback', 'binary')
+  await kvCommand('put', 'binary', 'text')
+  await kvCommand('rollback', 'binary')
   is(binary.equals(await readBytes('binary')), true)
 })
 
 test('history shows each change, and rollback returns to any of them until they are compacted', async () => {
-  await done('put', 'old', 'a')
+  await kvCommand('put', 'old', 'a')
+  equal(await kvCommand('rollback', 'old'), ['old: deleted'])
 
-  equal(await done('rollback', 'old'), ['old: deleted'])
-
-  await done('rollback', 'old')
-  await done('put', 'old', 'b')
-  const rows = (await done('history', 'old')).map((line) => line.split(/ +/))
+  await kvCommand('rollback', 'old')
+  await kvCommand('put', 'old', 'b')
+  const rows = (await kvCommand('history', 'old')).map((line) => line.split(/ +/))
   equal(
     rows.map(([, , by, value]) => `${by} ${value}`),
     ['BY VALUE', 'anybody b', 'anybody a', 'anybody (deleted)', 'anybody a'],
@@ -114,11 +115,11 @@ test('history shows each change, and rollback returns to any of them until they 
   equal(rows[0], ['REVISION', 'TIME', 'BY', 'VALUE'])
 
   const first = `${rows[4]?.[0]}`
-  await done('rollback', 'old', '--to', first)
-  equal(await done('get', 'old'), ['a'])
+  await kvCommand('rollback', 'old', '--to', first)
+  equal(await kvCommand('get', 'old'), ['a'])
 
-  await done('compact')
-  is((await done('history', 'old', '--json')).length, 1)
+  await kvCommand('compact')
+  is((await kvCommand('history', 'old', '--json')).length, 1)
   for (const args of [
     ['rollback', 'old'],
     ['rollback', 'old', '--to', first],
@@ -126,10 +127,10 @@ test('history shows each change, and rollback returns to any of them until they 
   ]) {
     is((await finish('kv', ...args)).code, 3)
   }
-  equal(await done('get', 'old'), ['a'])
+  equal(await kvCommand('get', 'old'), ['a'])
 })
 
-test('an export restores deleted keys exactly, without those that have a lease', async ({ nodes }) => {
+test('export reproduces imported keys exactly, and omits keys that have a lease', async ({ nodes }) => {
   const lines = [
     { key: 'copy/a', value: '' },
     { key: 'copy/b', value: '/wA=', encoding: 'base64' },
@@ -139,47 +140,48 @@ test('an export restores deleted keys exactly, without those that have a lease',
   const store = nodes.node(1).replica.part('store')
   const { settings } = store.state
 
-  // The import must find parts that are small enough.
+  // This limit forces the import to use small batches.
   await store.submit.$settings({ keysPerRequestMax: 2 })
   const imported = start(['kv', 'import', '-'], { input: lines.join('\n') })
   equal([await imported.code, imported.out], [0, ['Imported 3 keys']])
 
-  await done('put', 'copy/lock', 'x', '--ttl', '600')
-  await done('put', 'copy/lock', 'y', '--ttl', '600')
+  await kvCommand('put', 'copy/lock', 'x', '--ttl', '600')
+  await kvCommand('put', 'copy/lock', 'y', '--ttl', '600')
 
   // A rollback keeps the lease.
-  await done('rollback', 'copy/lock')
+  await kvCommand('rollback', 'copy/lock')
   equal(await finish('kv', 'export', 'copy/'), {
     code: 0,
     out: lines,
     problems: ['Left out 1 key with a lease'],
   })
-  equal(await done('delete', '--prefix', 'copy/'), ['Deleted 4 keys'])
+  equal(await kvCommand('delete', '--prefix', 'copy/'), ['Deleted 4 keys'])
 
   await store.submit.$settings(settings)
 })
 
-test('a file with a wrong line changes nothing', async () => {
-  for (const wrong of ['{"key":"b","val', '{"key":"b"}', '{"key":"b","value":"?","encoding":"base64"}']) {
-    const running = start(['kv', 'import', '-'], { input: `{"key":"unwanted","value":""}\n${wrong}` })
+test('importing a file with an invalid line changes nothing', async () => {
+  for (const invalid of ['{"key":"b","val', '{"key":"b"}', '{"key":"b","value":"?","encoding":"base64"}']) {
+    const running = start(['kv', 'import', '-'], { input: `{"key":"unwanted","value":""}\n${invalid}` })
     is(await running.code, 1)
     match(running.problems[0] ?? '', /^The standard input, line 2: /)
   }
-  equal(await done('ls', 'unwanted'), [])
+  equal(await kvCommand('ls', 'unwanted'), [])
 })
 
-test('a key with a time to live expires', async () => {
-  await done('put', 'short', 'x', '--ttl', '0.05')
+test('a key with a TTL expires', async () => {
+  await kvCommand('put', 'short', 'x', '--ttl', '0.05')
   await waitUntil(async () => (await finish('kv', 'get', 'short')).code === 3)
 })
 
 test('watch prints keys and their changes', async () => {
-  await done('put', 'watched/a', '1')
+  await kvCommand('put', 'watched/a', '1')
   const watch = start(['kv', 'watch', 'watched/'])
   await waitUntil(() => watch.out.length === 1)
-  await done('put', 'watched/a', 'two\nlines')
+
+  await kvCommand('put', 'watched/a', 'two\nlines')
   await waitUntil(() => watch.out.length === 2)
-  await done('delete', 'watched/a')
+  await kvCommand('delete', 'watched/a')
   await waitUntil(() => watch.out.length === 3)
   watch.interrupt()
 

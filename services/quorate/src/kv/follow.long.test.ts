@@ -24,7 +24,7 @@ test.after(async ({ nodes, client }) => {
 const putAll = (client: StoreClient, values: Record<string, string>): Promise<number> =>
   client.putAll(Object.entries(values).map(([key, value]) => ({ key, value })))
 
-test('the command sees whole transactions, and the files survive the absence of the node', async ({
+test('the command sees whole transactions, and the files survive a node outage', async ({
   nodes,
   client,
 }) => {
@@ -34,14 +34,17 @@ test('the command sees whole transactions, and the files survive the absence of 
   const exec = `test ! -e ${files}/fail && echo $(cat ${files}/*) >> ${log}`
   const follow = () => start(['kv', 'follow', 'site/', '--to', files, '--exec', exec, '--url', nodes.url(1)])
   const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
+
   await putAll(client, { 'site/a': '1', 'site/b': '1', 'site/../out': 'x' })
   const first = follow()
   await waitUntil(() => runs().length === 1)
+
   await putAll(client, { 'site/a': '2', 'site/b': '2', 'site/fail': '' })
   await waitUntil(() =>
     first.problems.some((line) => line.startsWith('The command has failed (exit code 1)')),
   )
   is(first.problems.filter((line) => line.startsWith("'site/../out' gets no file")).length, 1)
+
   await nodes.crash(1)
   await client.delete('site/fail')
   await nodes.restart(1)
@@ -54,13 +57,14 @@ test('the command sees whole transactions, and the files survive the absence of 
   const second = follow()
   await waitUntil(() => second.problems.some((line) => line.includes('The files stay')))
   is(readFileSync(join(files, 'b'), 'utf8'), '2')
+
   await nodes.restart(1)
   await waitUntil(() => runs().length === 3)
   second.interrupt()
   equal([await second.code, runs()], [130, ['11', '22', '2']])
 })
 
-test('a command that fails or hangs is reported, and runs again without a further change', async ({
+test('a command that fails or hangs is reported, and is retried without waiting for another change', async ({
   nodes,
   client,
 }) => {
@@ -71,6 +75,7 @@ test('a command that fails or hangs is reported, and runs again without a furthe
     case $(wc -l <runs) in 1) exit 3;; 2) flock lock sleep 999; exit;; esac; flock lock touch done`
   await client.put('retry/a', '1')
   const options = ['--to', join(folder, 'files'), '--exec', exec, '--exec-timeout', '6s']
+
   const running = start(['kv', 'follow', 'retry/', ...options, '--url', nodes.url(2)])
   await waitUntil(() => existsSync(join(folder, 'done')))
   running.interrupt()
@@ -79,7 +84,7 @@ test('a command that fails or hangs is reported, and runs again without a furthe
   match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
 })
 
-test('an edited or deleted file is repaired without any change of a key, and the command runs', async ({
+test('an edited or deleted file is repaired even though no key changed, and the command runs', async ({
   nodes,
   client,
 }) => {
@@ -90,11 +95,12 @@ test('an edited or deleted file is repaired without any change of a key, and the
   await putAll(client, { 'repair/a': '1', 'repair/b': '2' })
   const exec = `echo $(cat ${files}/*) >> ${log}`
   const running = start(['kv', 'follow', 'repair/', '--to', files, '--exec', exec, '--url', nodes.url(2)])
-  const shows = (runs: string) => waitUntil(() => existsSync(log) && readFileSync(log, 'utf8') === runs)
-  await shows('12\n')
+  const waitForLog = (runs: string) => waitUntil(() => existsSync(log) && readFileSync(log, 'utf8') === runs)
+  await waitForLog('12\n')
+
   writeFileSync(join(files, 'a'), 'x')
   rmSync(join(files, 'b'))
-  await shows('12\n12\n')
+  await waitForLog('12\n12\n')
   running.interrupt()
   await running.code
 

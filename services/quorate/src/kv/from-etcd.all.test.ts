@@ -1,4 +1,4 @@
-// `quorate kv import --from-etcd` against a real etcd, and the way back.
+// `quorate kv import --from-etcd` against a real etcd, and migration back to etcd.
 
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -23,7 +23,7 @@ const test = missing === null ? tests : tests.skip
 
 const base64 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('base64')
 
-// Each etcd has a temporary folder, and each folder a listener for the exit.
+// Each etcd has a temporary folder, and each folder registers an exit listener.
 process.setMaxListeners(30)
 
 const run = promisify(execFile)
@@ -37,7 +37,7 @@ async function findCompacted(url: string, start_revision: number): Promise<numbe
   return Number(compact_revision)
 }
 
-test('keys and leases move with their revisions, from an etcd and back, also as a user of etcd', async () => {
+test('keys and leases migrate from etcd and back with their revisions, also with etcd authentication', async () => {
   const folder = temporaryFolder('import')
   const server = certify(folder, 'server')
   const root = certify(folder, 'root')
@@ -50,18 +50,18 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     'trusted-ca-file': trusted,
     'client-cert-auth': 'true',
   })
+
   const nodes = await openNodes()
   await using _ = { [Symbol.asyncDispose]: () => nodes.close() }
   process.env['QUORATE_URL'] = nodes.url(1)
+
   const post = async (path: string, body: object, url = etcd.url): Promise<Message> => {
     const response = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })
-
     const text = await response.text()
-
     is(response.status, 200, text)
-
     return JSON.parse(text)
   }
+
   const readAll = async (url: string) => {
     const { leases } = await post('lease/leases', {}, url)
     const ttls = leases.map(async ({ ID }: Message) => [
@@ -71,24 +71,27 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     const { kvs } = await post('kv/range', { key: 'AA==', range_end: 'AA==' }, url)
     return { kvs, ttls: Object.fromEntries(await Promise.all(ttls)) }
   }
+
   const put = (key: string, value: string, lease = 0) => ({ key: base64(key), value: base64(value), lease })
   for (let first = 0; first < 3_200; first += 100) {
-    const success = Array.from({ length: 100 }, (_, place) => ({
-      request_put: put(`many/${first + place}`, 'x'),
+    const success = Array.from({ length: 100 }, (_, index) => ({
+      request_put: put(`many/${first + index}`, 'x'),
     }))
     await post('kv/txn', { success })
   }
+
   for (const ID of [7, '9007199254740993']) await post('lease/grant', { ID, TTL: 3_600 })
-  const odd = [
+  const edgeCases = [
     put('odd/empty', ''),
     put('odd/\xff', '\xfe\0'),
     put('odd/lock', 'x', 7),
     put('many/7', 'again'),
   ]
-  for (const each of [...odd, put('odd/long', 'x'.repeat(1_400_000))]) await post('kv/put', each)
+  for (const request of [...edgeCases, put('odd/long', 'x'.repeat(1_400_000))]) await post('kv/put', request)
 
   const from = ['kv', 'import', '--from-etcd', etcd.url]
   match((await finish(...from)).problems.join(), /--lease-owner/)
+
   await nodes.createToken('shop', { role: 'client' })
   from.push('--lease-owner', 'shop')
   await finish('kv', 'put', 'own', 'x')
@@ -102,21 +105,23 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     match((await finish(...from, ...mistake)).problems.join(), expected)
     is((await finish('kv', 'get', 'own')).code, 0)
   }
+
   const { out: preview } = await finish(...from, '--replace', '--dry-run')
   match(preview.join('\n'), /^own\nWould delete 1 key\nWould import 3,\d+ keys$/)
   is((await finish('kv', 'get', 'own')).code, 0)
+
   // The quota has room for the keys, but not for those of an earlier attempt as well.
   await nodes.node(1).replica.part('store').submit.$settings({ bytesMax: 5_000_000 })
 
-  // Each change comes after the first part, and before the last.
+  // Each change comes after the first batch, and before the last.
   for (const [step, path, change, expected] of [
     ['Checked', 'kv/put', put('many/0', 'early'), /'many\/0' was put.*The store is unchanged/],
     ['Imported', 'kv/put', put('many/0', 'late'), /'many\/0' was put.*out of date/],
     ['Imported', 'kv/deleterange', { key: base64('many/1') }, /A key was deleted/],
   ] as const) {
     let late: Promise<unknown> | undefined
-    const progress = (text: string): void => {
-      if (text.startsWith(step)) late ??= post(path, change)
+    const progress = (message: string): void => {
+      if (message.startsWith(step)) late ??= post(path, change)
     }
 
     const running = start([...from, '--replace'], { progress })
@@ -134,11 +139,12 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   equal(await readAll(nodes.url(1)), await readAll(etcd.url))
   is(await findCompacted(nodes.url(1), counts.sourceRevision + 1), revision)
 
-  // The way back.
+  // Migrate back to etcd.
   await post('kv/put', put('many/8', 'in the store'), nodes.url(1))
   await post('kv/deleterange', { key: base64('many/9') }, nodes.url(1))
   const snapshot = join(folder, 'snapshot.db')
   await run(peers.etcdctl, [`--endpoints=${nodes.url(1)}`, 'snapshot', 'save', snapshot])
+
   for (const bump of [0, 1_000]) {
     await using restored = await startEtcd(undefined, { snapshot, bump })
 
@@ -150,13 +156,11 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
 
     // This makes bbolt merge the pages that we wrote.
     const { header } = await post('kv/deleterange', { key: 'AA==', range_end: 'AA==' }, restored.url)
-
     await post(
       'kv/compaction',
       { revision: (await post('kv/put', put('a', 'b'), restored.url))['header'].revision, physical: true },
       restored.url,
     )
-
     ok(header.revision > revision)
 
     await post('maintenance/defragment', {}, restored.url)
@@ -169,9 +173,11 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
       ...args.split(' '),
     ])
   }
+
   const selection = ['--etcd-prefix', 'z', '--lease-owner', 'shop', '--replace']
   const args = ['kv', 'import', '--from-etcd', etcd.url, ...selection]
   match((await finish(...args)).problems.join(), /etcdserver: user name is empty/)
+
   const file = join(folder, 'password')
   writeFileSync(file, 'word\n')
   match(
@@ -187,8 +193,8 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   match((await finish(...secure)).problems.join(), /does not respond/)
 })
 
-/** The contents of an etcd besides the key `a`, the settings of the store, and the error. */
-const misfits: Record<string, [(ctl: Etcdctl) => Promise<unknown>, object, RegExp]> = {
+/** Each case has the data to add to etcd besides the key `a`, the store settings, and the expected error. */
+const unimportable: Record<string, [(ctl: Etcdctl) => Promise<unknown>, object, RegExp]> = {
   'a long key': [(ctl) => ctl('put', `z/${'k'.repeat(1_200)}`, 'x'), {}, /'z\/k+.*1 to 1000 bytes/],
   'a large value': [
     (ctl) => ctl('put', 'z', 'x'.repeat(2_000)),
@@ -215,9 +221,11 @@ async function openBoth(config: object) {
     (await run(peers.etcdctl, [`--endpoints=${etcd.url}`, `--command-timeout=${hangLimitMs}ms`, ...args]))
       .stdout
   await ctl('put', 'a', 'x')
+
   const store = nodes.node(1).replica.part('store')
   for (const value of ['1', '2']) await putKey(store, 'a/own', value)
   await store.submit.$settings(config)
+
   const args = [
     'kv',
     'import',
@@ -234,11 +242,12 @@ async function openBoth(config: object) {
     ctl,
     store,
     args,
-    /** The import and its dry run must fail alike, and leave even the history. */
-    async checkFailure(expected: RegExp, ...more: string[]): Promise<void> {
+    /** The import and its dry run must fail in the same way, and leave even the history unchanged. */
+    async checkFailure(expected: RegExp, ...extraArgs: string[]): Promise<void> {
       const before = store.state.revision
 
-      const [dry, real] = [await finish(...args, ...more, '--dry-run'), await finish(...args, ...more)]
+      const dry = await finish(...args, ...extraArgs, '--dry-run')
+      const real = await finish(...args, ...extraArgs)
 
       equal([store.state.revision, store.state.compacted], [before, 0])
       match(real.problems.join(), expected)
@@ -249,7 +258,7 @@ async function openBoth(config: object) {
   }
 }
 
-for (const [name, [prepare, config, expected]] of Object.entries(misfits)) {
+for (const [name, [prepare, config, expected]] of Object.entries(unimportable)) {
   test(`an import of ${name} fails before it changes anything`, async () => {
     await using both = await openBoth(config)
     await prepare(both.ctl)
@@ -257,14 +266,16 @@ for (const [name, [prepare, config, expected]] of Object.entries(misfits)) {
   })
 }
 
-test('an import fails before it changes anything if the owner, a lease or the alarm is in the way', async () => {
+test('an unknown owner, an alarm or a conflicting lease fails the import before it changes anything', async () => {
   await using both = await openBoth({})
   const { ctl, store, args, checkFailure } = both
 
   await checkFailure(/is no identity/, '--lease-owner', 'nobody')
+
   await store.submit.setAlarm(true)
   await checkFailure(/NOSPACE/)
   await store.submit.setAlarm(false)
+
   const [, hex] = (await ctl('lease', 'grant', '3600')).split(' ')
   await ctl('put', 'a', 'x', `--lease=${hex}`)
   const id = BigInt(`0x${hex}`)
@@ -278,7 +289,7 @@ test('an import fails before it changes anything if the owner, a lease or the al
   is((await finish(...args)).code, 0)
 })
 
-test('more leases without keys than one request may have are imported', async () => {
+test('leases without keys are imported even if they do not fit in one request', async () => {
   await using both = await openBoth({ keysPerRequestMax: 2 })
 
   for (let count = 0; count < 3; count++) await both.ctl('lease', 'grant', '3600')

@@ -1,8 +1,8 @@
-// Changes the store without a request.
+// Writes to the store directly, bypassing HTTP.
 
 import type { StoreReplica } from '@quorate/store/internal'
 
-/** @param key in ASCII */
+/** @param key must be ASCII */
 export const putKey = (
   { submit }: Pick<StoreReplica, 'submit'>,
   key: string,

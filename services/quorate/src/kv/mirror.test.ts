@@ -17,19 +17,19 @@ import { suite } from 'uvu'
 import { equal, is, not, throws } from 'uvu/assert'
 import { Mirror } from './mirror.ts'
 
-const test = suite('a folder that follows keys')
+const test = suite('mirroring keys to a folder')
 
-function open() {
-  const around = temporaryFolder('mirror')
-  const root = join(around, 'root')
+function openMirror() {
+  const parent = temporaryFolder('mirror')
+  const root = join(parent, 'root')
   const mirror = new Mirror(root, 'app/')
 
   return {
-    around,
+    parent,
     root,
     /** Returns the paths that got no file. */
-    update: (values: Record<string, string>, by = mirror) => [
-      ...by.update(new Map(Object.entries(values))).rejections.keys(),
+    update: (values: Record<string, string>, target = mirror) => [
+      ...target.update(new Map(Object.entries(values))).rejections.keys(),
     ],
     list: (folder = root) =>
       (readdirSync(folder, { recursive: true }) as string[])
@@ -38,9 +38,8 @@ function open() {
   }
 }
 
-test('no key can name a file outside of the folder, or a file of the program', () => {
-  const { around, update, list } = open()
-
+test("a key cannot name a file outside the folder, or one of the mirror's own files", () => {
+  const { parent, update, list } = openMirror()
   const hostile = [
     '../out',
     'a/../../out',
@@ -55,11 +54,11 @@ test('no key can name a file outside of the folder, or a file of the program', (
   ]
 
   equal(update({ ...Object.fromEntries(hostile.map((path) => [path, 'x'])), '..a': 'x' }), hostile)
-  equal(list(around), ['root', 'root/..a'])
+  equal(list(parent), ['root', 'root/..a'])
 })
 
-test('a key that is also a folder gets its file when the folder has gone', () => {
-  const { root, update, list } = open()
+test('a key that collides with a folder gets its file once the folder is gone', () => {
+  const { root, update, list } = openMirror()
 
   update({ a: 'file' })
 
@@ -68,40 +67,40 @@ test('a key that is also a folder gets its file when the folder has gone', () =>
 })
 
 test('symbolic links are never followed, neither to write nor to delete', () => {
-  const { around, root, update } = open()
-  const outside = join(around, 'outside')
-  const target = join(around, 'outside/file')
-
+  const { parent, root, update } = openMirror()
+  const outside = join(parent, 'outside')
+  const target = join(parent, 'outside/file')
   mkdirSync(outside)
   writeFileSync(target, 'kept')
   symlinkSync(outside, join(root, 'folder'))
   symlinkSync(target, join(root, 'link'))
+
   equal(update({ 'folder/file': 'x', link: 'x', 'swapped/file': 'x' }), ['folder/file'])
 
-  renameSync(join(root, 'swapped'), join(around, 'moved'))
+  renameSync(join(root, 'swapped'), join(parent, 'moved'))
   symlinkSync(outside, join(root, 'swapped'))
   update({ link: 'x' })
   equal([readFileSync(target, 'utf8'), readFileSync(join(root, 'link'), 'utf8')], ['kept', 'x'])
 })
 
-test('a file is replaced as a whole, and keeps its permissions', () => {
-  const { root, update } = open()
+test('a file is replaced atomically and keeps its permissions', () => {
+  const { root, update } = openMirror()
   const file = join(root, 'secret')
-
   update({ secret: 'a' })
   chmodSync(file, 0o600)
   const before = statSync(file)
+
   update({ secret: 'b' })
 
   is(statSync(file).mode, before.mode)
   not.equal(statSync(file).ino, before.ino)
 })
 
-test('a later process deletes the files of deleted keys, and no others', () => {
-  const { root, update, list } = open()
-
+test('after a restart, the mirror deletes the files of deleted keys, and no others', () => {
+  const { root, update, list } = openMirror()
   update({ 'a/gone': 'x', 'b/gone': 'x', kept: 'x' })
   writeFileSync(join(root, 'a/foreign'), '')
+
   const later = new Mirror(root, 'app/')
   is(later.isUnsettled, true)
   equal([update({ kept: 'x', a: 'x' }, later), list()], [['a'], ['a', 'a/foreign', 'kept']])
@@ -117,19 +116,19 @@ const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log("The test with other users' files is skipped. It needs root.")
 const rootTest = isRoot ? test : test.skip
 
-rootTest("an ordinary user keeps a file's owner and group, or else leaves the file as it is", () => {
+rootTest("a non-root user preserves a file's owner and group, or else leaves the file unchanged", () => {
   const user = 60_001
   const ownGroup = 60_002
   const other = 60_003
   const root = temporaryFolder('mirror')
   chownSync(root, user, user)
+
   const owners = {
     own: [user, ownGroup],
     group: [user, other],
     owner: [other, ownGroup],
     unread: [other, other],
   } as const
-
   for (const [name, [uid, gid]] of Object.entries(owners)) {
     writeFileSync(join(root, name), 'old', { mode: 0o640 })
     chownSync(join(root, name), uid, gid)
@@ -155,8 +154,8 @@ rootTest("an ordinary user keeps a file's owner and group, or else leaves the fi
   }
 })
 
-test('an update with the same values repairs edited and deleted files, also if the whole folder is gone', () => {
-  const { root, update, list } = open()
+test('an update with the same values repairs edited and deleted files, even if the whole folder is gone', () => {
+  const { root, update, list } = openMirror()
   const values = { a: '1', 'b/c': '2' }
 
   for (const damage of [
@@ -172,7 +171,6 @@ test('an update with the same values repairs edited and deleted files, also if t
   }
 
   update({})
-
   equal(list(), [])
 })
 

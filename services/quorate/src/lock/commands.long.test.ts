@@ -21,7 +21,7 @@ interface Context {
 const test = suite<Context>('quorate lock')
 
 /** Options for a session that does not expire on a slow host. */
-const lasting = ['--ttl', '60']
+const longTtl = ['--ttl', '60']
 const folder = mkdtempSync(join(tmpdir(), 'quorate-lock-'))
 const file = join(folder, 'output')
 
@@ -39,7 +39,7 @@ test.after(async ({ client, nodes }) => {
   rmSync(folder, { recursive: true })
 })
 
-const read = (path: string): string => {
+const readOrEmpty = (path: string): string => {
   try {
     return readFileSync(path, 'latin1')
   } catch {
@@ -47,7 +47,7 @@ const read = (path: string): string => {
   }
 }
 
-test('run holds the lock while the command runs, and returns the exit code of the command', async (context) => {
+test("run holds the lock while the command runs, and returns the command's exit code", async (context) => {
   const script = `echo $QUORATE_LOCK_NAME $QUORATE_LOCK_TOKEN > ${file}; exit 7`
 
   equal(await finish('lock', 'run', 'a/b', '--', 'sh', '-c', script), { code: 7, out: [], problems: [] })
@@ -60,7 +60,6 @@ test('run holds the lock while the command runs, and returns the exit code of th
 
 test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
   const command = ['--', 'sh', '-c', `echo "token: $QUORATE_TOKEN" >> ${file}.token`]
-
   process.env['QUORATE_TOKEN'] = 'secret'
 
   try {
@@ -69,7 +68,7 @@ test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
     delete process.env['QUORATE_TOKEN']
   }
 
-  is(read(`${file}.token`), 'token: \ntoken: secret\n')
+  is(readOrEmpty(`${file}.token`), 'token: \ntoken: secret\n')
 })
 
 test('run reports why it could not run the command', async (context) => {
@@ -86,44 +85,45 @@ test('run reports why it could not run the command', async (context) => {
   const folder = await finish('lock', 'run', 'x', '--', '/')
   equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
 
-  const waiting = start(['lock', 'run', 'taken', ...lasting, '--', 'true'])
+  const waiting = start(['lock', 'run', 'taken', ...longTtl, '--', 'true'])
   await waitUntil(async () => (await context.client.get('taken')).waiting > 0)
-  const asking = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
-  for (const each of [waiting, asking]) {
-    each.interrupt()
-    is(await each.code, 128 + 2)
+  const connecting = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
+  for (const running of [waiting, connecting]) {
+    running.interrupt()
+    is(await running.code, 128 + 2)
   }
 
   is((await context.client.get('taken')).waiting, 0)
 })
 
-test('others see the host and the name of the program that holds a lock, but not its arguments', async () => {
+test("other clients see the holder's host and command name, but not its arguments", async () => {
   rmSync(file, { force: true })
   const script = `echo > ${file}; sleep 60; : secret`
-  const holder = start(['lock', 'run', 'seen', ...lasting, '--', 'sh', '-c', script])
-  await waitUntil(() => read(file) !== '')
-  const who = `sh on ${hostname()} (pid ${process.pid})`
+  const holder = start(['lock', 'run', 'seen', ...longTtl, '--', 'sh', '-c', script])
+  await waitUntil(() => readOrEmpty(file) !== '')
+
+  const description = `sh on ${hostname()} (pid ${process.pid})`
   const late = await finish('lock', 'run', 'seen', '--timeout', '0', '--', 'true')
-  match(late.problems[0] ?? '', `: held by ${who}`)
+  match(late.problems[0] ?? '', `: held by ${description}`)
 
   const [line = ''] = (await finish('lock', 'ls', 'seen')).out
-  is(line.endsWith(`: ${who}`), true, line)
+  is(line.endsWith(`: ${description}`), true, line)
 
   await finish('lock', 'release', 'seen', '--force')
   is(await holder.code, 123)
 })
 
-test('run keeps waiting while no node answers', async (context) => {
+test('run keeps waiting while no node responds', async (context) => {
   const taken = await context.session.acquire('away')
   const relay = await Relay.open(context.urls[0] ?? '')
 
-  // The client gives up its session when no node has answered for 10 s: `--ttl` minus `--grace`.
+  // The client gives up its session when no node has responded for 10 s: `--ttl` minus `--grace`.
   const times = ['--ttl', '11', '--grace', '1']
   const run = () => start(['lock', 'run', '--url', relay.url, 'away', ...times, '--', 'sh', '-c', 'exit 7'])
   const running = run()
   const interrupted = run()
-
   await waitUntil(async () => (await context.client.get('away')).waiting >= 2)
+
   relay.hang()
   interrupted.interrupt()
   equal([await interrupted.code, interrupted.problems], [128 + 2, []])
@@ -141,30 +141,30 @@ test('run keeps waiting while no node answers', async (context) => {
   await running.code
   await submit.$settings(state.settings)
   await relay.close()
+
   match(problems()[1] ?? '', /^quorate: Still waiting: .* 2 sessions/)
   equal([await running.code, problems().length], [7, 2])
 })
 
-test('run keeps waiting if too many others wait', async ({ nodes, urls, client, session }) => {
+test("run keeps waiting while the lock's queue is full", async ({ nodes, urls, client, session }) => {
   const { state, submit } = nodes.node(1).replica.part('locks')
   const taken = await session.acquire('full')
   const first = session.acquire('full')
-
   await waitUntil(async () => (await client.get('full')).waiting === 1)
   await submit.$settings({ ...state.settings, waitersPerLockMax: 1 })
+
   const running = start([
     'lock',
     'run',
     '--url',
     `${urls[0]}`,
     'full',
-    ...lasting,
+    ...longTtl,
     '--',
     'sh',
     '-c',
     'exit 7',
   ])
-
   await waitUntil(() => running.problems.length === 1)
   await taken.release()
   await (await first).release()
@@ -174,32 +174,31 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
 })
 
 for (const isStdinTerminal of [false, true]) {
-  test(`a command and its children end when the lock is lost${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
-    const deaf = `trap "" TERM; echo $$ > ${file}; while :; do sleep 1; done`
-
+  test(`a command and its children are killed when the lock is lost${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
+    const ignoreSigterm = `trap "" TERM; echo $$ > ${file}; while :; do sleep 1; done`
     rmSync(file, { force: true })
-    const script = `sh -c '${deaf}'; true`
-    const args = ['lock', 'run', 'lost', ...lasting, '--grace', '0.1', '--', 'sh', '-c', script]
+    const script = `sh -c '${ignoreSigterm}'; true`
+    const args = ['lock', 'run', 'lost', ...longTtl, '--grace', '0.1', '--', 'sh', '-c', script]
     const running = start(args, { isStdinTerminal })
-    await waitUntil(() => read(file) !== '')
+    await waitUntil(() => readOrEmpty(file) !== '')
 
     equal((await finish('lock', 'release', 'lost', '--force')).out, ['lost: taken from 1 holder'])
     is(await running.code, 123)
     match(running.problems[0] ?? '', /^quorate: The lock 'lost' is lost, .* operator/)
 
-    // A process that has ended stays a zombie until its parent collects its exit code.
-    await waitUntil(() => /^$|\) Z /.test(read(`/proc/${read(file).trim()}/stat`)))
+    // A process that has exited remains a zombie until its parent reaps it.
+    await waitUntil(() => /^$|\) Z /.test(readOrEmpty(`/proc/${readOrEmpty(file).trim()}/stat`)))
   })
 }
 
 for (const isStdinTerminal of [false, true]) {
-  test(`run says how to end a command that runs as another user${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
+  test(`run says how to kill a command that runs as another user${isStdinTerminal ? ', at a terminal too' : ''}`, async () => {
     rmSync(file, { force: true })
     const script = `echo $$ > ${file}; exec sleep 60`
-    const args = ['lock', 'run', 'foreign', ...lasting, '--grace', '30', '--', 'sh', '-c', script]
+    const args = ['lock', 'run', 'foreign', ...longTtl, '--grace', '30', '--', 'sh', '-c', script]
     const running = start(args, { isStdinTerminal })
-    await waitUntil(() => read(file).endsWith('\n'))
-    const pid = Number(read(file))
+    await waitUntil(() => readOrEmpty(file).endsWith('\n'))
+    const pid = Number(readOrEmpty(file))
 
     // Simulates a command under sudo: only root may signal it.
     const { kill } = process
@@ -224,6 +223,7 @@ test('run can share a lock and take permits of a semaphore', async (context) => 
     { mode: 'shared', lock: 's' },
     { mode: 'permits', lock: 'p', count: 1, of: 2 },
   ])
+
   for (const [options, code] of [
     [['s', '--shared'], 0],
     [['s'], 124],
@@ -261,13 +261,13 @@ test('show prints how many permits each holder has', async (context) => {
     { mode: 'permits', lock: 'one', count: 1, of: 2 },
     { mode: 'permits', lock: 'two', count: 2, of: 2 },
   ])
+
   match((await finish('lock', 'show', 'one')).out[0] ?? '', /\(1 permit, /)
   match((await finish('lock', 'show', 'two')).out[0] ?? '', /\(2 permits, /)
 })
 
 test('ls says why nobody gets a lock that is blocked after its holder was lost', async ({ client, urls }) => {
   const session = await client.openSession({ ttlMs: 60_000, lockDelayMs: 60_000 })
-
   await session.acquire('delayed')
 
   await fetch(`${urls[0]}/commands/locks/endSession`, {
@@ -288,8 +288,8 @@ test('control characters in names do not reach the terminal', async (context) =>
 
 test('`lock elect` leads until it is interrupted, and observers see the change', async () => {
   const observer = start(['lock', 'elect', 'chief'])
-
   await waitUntil(() => observer.out.length === 1)
+
   const leader = start(['lock', 'elect', 'chief', 'host3'])
   await waitUntil(() => observer.out.length === 2)
   leader.interrupt()
@@ -312,7 +312,7 @@ test('observers see a leader without a value', async ({ session }) => {
   equal(observer.out, [`leader: ${session.id} (token ${lock.token})`])
 })
 
-test('elect ends if its lock expires while it prints that it was elected', async () => {
+test('elect exits if its lock expires while it prints that it was elected', async () => {
   const { code } = start(['lock', 'elect', 'paused', 'host3', '--ttl', '2'], {
     printed: async () => {
       // Simulates a pause of the whole process. Afterwards, its timers run.
@@ -321,10 +321,11 @@ test('elect ends if its lock expires while it prints that it was elected', async
       await sleep(1)
     },
   })
+
   is(await code, 1)
 })
 
-test('a name that begins with - can be given after --', async (context) => {
+test('a name that starts with - can be given after --', async (context) => {
   equal(await finish('lock', 'run', '--', '-x', '--', 'sh', '-c', 'exit 7'), {
     code: 7,
     out: [],
@@ -339,9 +340,9 @@ test('a name that begins with - can be given after --', async (context) => {
 
 test('run and release print one line that says why they failed', async () => {
   const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--grace', '400', '--', 'true')
-
   equal([long.code, long.problems.length], [125, 1])
   match(long.problems[0] ?? '', /ttlMs must be from 2000 to 300000 \(got 1200000\)/)
+
   equal(await finish('lock', 'release', 'nobody', '--force'), {
     code: 3,
     out: [],
@@ -362,7 +363,7 @@ for (const args of [
   ['show'],
   ['ls', '--shared'],
 ]) {
-  test(`wrong arguments give exit code 2 and an explanation: ${args.join(' ')}`, async () => {
+  test(`invalid arguments exit with code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, out, problems } = await finish('lock', ...args)
     equal([code, out], [2, []])
     match(problems.join('\n'), /^(Usage: quorate lock|.+\n(.+\n)*See quorate lock( \w+)? --help\.$)/)

@@ -10,6 +10,7 @@ test('at a terminal, a signal reaches the command even if the helper process `ca
   const kill = (signal: string): boolean => command.emit('killed', signal)
   using _ = forwardSignals({ kill } as unknown as ChildProcess, { isStdinTerminal: true, ignoredSignals: [] })
   const killed = once(command, 'killed')
+
   process.emit('SIGTERM', 'SIGTERM')
 
   equal(await killed, ['SIGTERM'])

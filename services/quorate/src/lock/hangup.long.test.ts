@@ -1,4 +1,4 @@
-// `quorate lock run` in an interactive shell, whose terminal closes.
+// `quorate lock run` in an interactive shell whose terminal closes.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -23,15 +23,15 @@ test.after(({ nodes }) => nodes.close())
 const root = temporaryFolder('hangup')
 const main = fileURLToPath(new URL('../main.ts', import.meta.url))
 
-/** The program as npm installs it. */
+/** The CLI as npm installs it. */
 const direct = [process.execPath, ...process.execArgv, main].join(' ')
 
-/** The program as the Debian package installs it. */
+/** The CLI as the Debian package installs it. */
 const packaged = join(root, 'quorate')
 const launcher = readFileSync(new URL('../../../../debian/bin/quorate', import.meta.url), 'utf8')
 writeFileSync(packaged, launcher.replace(/\/usr\/lib.*main\.js/s, direct), { mode: 0o755 })
 
-function hasEnded(pid: string): boolean {
+function hasExited(pid: string): boolean {
   try {
     return /\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'))
   } catch {
@@ -47,15 +47,14 @@ function hasEnded(pid: string): boolean {
  */
 async function survives(line: string): Promise<boolean> {
   const folder = mkdtempSync(join(root, 'run'))
-  const [pids, go, done] = ['pids', 'go', 'done'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
-  ]
+  const pids = join(folder, 'pids')
+  const go = join(folder, 'go')
+  const done = join(folder, 'done')
 
-  // A signal that quorate has passed on arrives within the last second.
+  // The final `sleep` leaves time for any signal that quorate forwards to arrive.
   const work = `echo $PPID $$ >${pids}.new; mv ${pids}.new ${pids}; until [ -e ${go} ]; do sleep 0.05; done; sleep 1; touch ${done}`
   writeFileSync(join(folder, 'work'), work)
+
   const shell = `echo $$ >${folder}/shell; HISTFILE= exec bash --norc -i`
   const terminal = spawn('script', ['--quiet', '--command', shell, '/dev/null'], {
     stdio: ['pipe', 'ignore', 'inherit'],
@@ -67,30 +66,31 @@ async function survives(line: string): Promise<boolean> {
   // The terminal closes with this process. The kernel sends SIGHUP to bash, which sends it to its jobs.
   terminal.kill('SIGKILL')
   await once(terminal, 'exit')
-  await waitUntil(() => hasEnded(readFileSync(`${folder}/shell`, 'utf8').trim()))
+  await waitUntil(() => hasExited(readFileSync(`${folder}/shell`, 'utf8').trim()))
+
   writeFileSync(go, '')
-  await waitUntil(() => readFileSync(pids, 'utf8').trim().split(' ').every(hasEnded))
+  await waitUntil(() => readFileSync(pids, 'utf8').trim().split(' ').every(hasExited))
   return existsSync(done)
 }
 
-for (const [way, quorate] of Object.entries({ npm: direct, Debian: packaged })) {
-  test(`from ${way}, the command continues under nohup`, async () => {
+for (const [source, quorate] of Object.entries({ npm: direct, Debian: packaged })) {
+  test(`${source} package: the command keeps running under nohup`, async () => {
     is(await survives(`nohup ${quorate} RUN >LOG &`), true)
     is(await survives(`nohup ${quorate} RUN </dev/null >LOG &`), true)
   })
 
-  test(`from ${way}, the command ends without nohup`, async () => {
+  test(`${source} package: the command is killed without nohup`, async () => {
     is(await survives(`${quorate} RUN &`), false)
     is(await survives(`${quorate} RUN </dev/null >LOG &`), false)
   })
 }
 
-test('from Debian, exactly the signals that the caller ignores are ignored, as by flock', async () => {
+test('Debian package: like flock, quorate ignores exactly the signals that its caller ignores', async () => {
   is(await survives(`(trap '' HUP; exec ${packaged} RUN) &`), true)
   is(await survives(`${packaged} RUN </dev/null >LOG 2>&1 &`), false)
 })
 
-test('from Debian, the command receives the functions that bash has exported', async () => {
+test('Debian package: the command inherits exported bash functions', async () => {
   const script = `work() { exit 7; }; export -f work; ${packaged} lock run exported -- bash -c work`
   is((await once(spawn('bash', ['-c', script], { stdio: 'inherit' }), 'exit'))[0], 7)
 })

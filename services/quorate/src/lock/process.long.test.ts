@@ -1,5 +1,4 @@
-// `quorate lock run` as a process: signals, output that cannot be written, and times in which the process is
-// paused.
+// Tests `quorate lock run` as a real process: signals, unwritable output and pauses.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,14 +20,14 @@ interface Context {
   client: LockClient
 }
 
-const test = suite<Context>('quorate lock run, the process')
-const program = [...process.execArgv, fileURLToPath(new URL('../main.ts', import.meta.url))]
+const test = suite<Context>('quorate lock run as a process')
+const cliArgs = [...process.execArgv, fileURLToPath(new URL('../main.ts', import.meta.url))]
 
 /** Options for a session that does not expire on a slow host. */
-const lasting = ['--ttl', '60']
+const longTtl = ['--ttl', '60']
 
 /** A command that prints its process id and ignores SIGTERM. */
-const deaf = ['sh', '-c', "trap '' TERM; echo $$; while :; do sleep 0.1; done"]
+const ignoreSigterm = ['sh', '-c', "trap '' TERM; echo $$; while :; do sleep 0.1; done"]
 
 test.before(async (context) => {
   context.nodes = await openNodes()
@@ -44,11 +43,11 @@ test.after(async ({ client, nodes }) => {
 
 /** @param output streams for stdout and stderr */
 function start(output: readonly ('pipe' | number)[], ...args: string[]): ChildProcess {
-  return spawn(process.execPath, [...program, 'lock', ...args], { stdio: ['ignore', ...output] })
+  return spawn(process.execPath, [...cliArgs, 'lock', ...args], { stdio: ['ignore', ...output] })
 }
 
-/** Returns whether a process has ended, even if its parent has not collected its exit code yet. */
-function hasEnded(pid: number): boolean {
+/** True if a process has exited, even if its parent has not reaped it yet. */
+function hasExited(pid: number): boolean {
   try {
     return /\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'))
   } catch {
@@ -61,102 +60,103 @@ async function firstLine({ stdout }: ChildProcess): Promise<string> {
   return `${line}`.trim()
 }
 
-test('a lost lock also ends the command of a nested `quorate lock run`, even if stderr cannot be written', async (context) => {
+test('losing a lock also kills the command of a nested `quorate lock run`, even if stderr is unwritable', async (context) => {
   const output = ['pipe', openSync('/dev/full', 'w')] as const
-  const further = [process.execPath, ...program, 'lock', 'run', 'further', ...lasting, '--', ...deaf]
-  const running = start(output, 'run', 'mute', ...lasting, '--grace', '0.2', '--', ...further)
+  const nested = [process.execPath, ...cliArgs, 'lock', 'run', 'further', ...longTtl, '--', ...ignoreSigterm]
+  const running = start(output, 'run', 'mute', ...longTtl, '--grace', '0.2', '--', ...nested)
   const pid = Number(await firstLine(running))
-  const ended = once(running, 'exit')
+  const exited = once(running, 'exit')
 
   await context.client.forceRelease('mute')
 
-  equal(await ended, [123, null])
-
-  await waitUntil(() => hasEnded(pid))
+  equal(await exited, [123, null])
+  await waitUntil(() => hasExited(pid))
 })
 
-test('if quorate is paused, its command ends before others get the lock', async (context) => {
-  const running = start(['pipe', 'pipe'], 'run', 'late', '--ttl', '15', '--', ...deaf)
-  const ended = once(running, 'exit')
+test('if quorate is paused, its command is killed before another client gets the lock', async (context) => {
+  const running = start(['pipe', 'pipe'], 'run', 'late', '--ttl', '15', '--', ...ignoreSigterm)
+  const exited = once(running, 'exit')
   const pid = Number(await firstLine(running))
 
   running.kill('SIGSTOP')
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('late')
-  ok(hasEnded(pid))
+  ok(hasExited(pid))
 
   running.kill('SIGCONT')
-  equal(await ended, [123, null])
+  equal(await exited, [123, null])
 })
 
-test('if a signal ends a shell, its commands have time to clean up before others get the lock', async (context) => {
+test('if a signal kills a shell, its children can clean up before another client gets the lock', async (context) => {
   const job = "trap 'sleep 0.2; echo cleaned' TERM; echo $$; while :; do sleep 0.1; done"
   const script = ['sh', '-c', 'sh -c "$0"; true', job]
-  const running = start(['pipe', 'pipe'], 'run', 'cleaned', ...lasting, '--grace', '2', '--', ...script)
-  const ended = once(running, 'exit')
+  const running = start(['pipe', 'pipe'], 'run', 'cleaned', ...longTtl, '--grace', '2', '--', ...script)
+  const exited = once(running, 'exit')
   const pid = Number(await firstLine(running))
-  const rest = text(running.stdout as NonNullable<typeof running.stdout>)
+  const remainingOutput = text(running.stdout as NonNullable<typeof running.stdout>)
 
   running.kill('SIGTERM')
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('cleaned')
 
-  ok(hasEnded(pid))
-  equal([await rest, await ended], ['cleaned\n', [128 + 15, null]])
+  ok(hasExited(pid))
+  equal([await remainingOutput, await exited], ['cleaned\n', [128 + 15, null]])
 })
 
-test('Ctrl-C after another signal does not kill the commands of a shell while they clean up', async () => {
+test("Ctrl-C after another signal does not kill a shell's children while they clean up", async () => {
   const job = "trap 'sleep 1; echo cleaned' TERM; echo $$; while :; do sleep 0.1; done"
   const script = ['sh', '-c', 'sh -c "$0"; true', job]
-  const running = start(['pipe', 'pipe'], 'run', 'twice', ...lasting, '--grace', '50', '--', ...script)
-  const ended = once(running, 'exit')
-
+  const running = start(['pipe', 'pipe'], 'run', 'twice', ...longTtl, '--grace', '50', '--', ...script)
+  const exited = once(running, 'exit')
   await firstLine(running)
-  const rest = text(running.stdout as NonNullable<typeof running.stdout>)
+  const remainingOutput = text(running.stdout as NonNullable<typeof running.stdout>)
+
   running.kill('SIGTERM')
 
   // main.ts ignores a signal that follows another one within half a second.
   await sleep(600)
   running.kill('SIGINT')
 
-  equal([await rest, await ended], ['cleaned\n', [128 + 15, null]])
+  equal([await remainingOutput, await exited], ['cleaned\n', [128 + 15, null]])
 })
 
-test('a command ends when quorate is killed', async () => {
-  const running = start(['pipe', 'pipe'], 'run', 'killed', ...lasting, '--', ...deaf)
+test('killing quorate kills its command', async () => {
+  const running = start(['pipe', 'pipe'], 'run', 'killed', ...longTtl, '--', ...ignoreSigterm)
   const pid = Number(await firstLine(running))
+
   running.kill('SIGKILL')
-  await waitUntil(() => hasEnded(pid))
+  await waitUntil(() => hasExited(pid))
 })
 
-test('the commands of a shell end when quorate is killed, even if a signal has ended the shell before', async () => {
-  const script = ['sh', '-c', 'echo $$; sh -c "$0"; true', `${deaf[2]}`]
-  const running = start(['pipe', 'pipe'], 'run', 'shell', ...lasting, '--grace', '50', '--', ...script)
+test("killing quorate kills a shell's children, even if a signal has already killed the shell", async () => {
+  const script = ['sh', '-c', 'echo $$; sh -c "$0"; true', `${ignoreSigterm[2]}`]
+  const running = start(['pipe', 'pipe'], 'run', 'shell', ...longTtl, '--grace', '50', '--', ...script)
   const lines = createInterface(running.stdout as NonNullable<typeof running.stdout>)[Symbol.asyncIterator]()
   const shell = Number((await lines.next()).value)
   const command = Number((await lines.next()).value)
+
   running.kill('SIGTERM')
   await waitUntil(() => !existsSync(`/proc/${shell}`))
+
   running.kill('SIGKILL')
-  await waitUntil(() => hasEnded(command))
+  await waitUntil(() => hasExited(command))
 })
 
 test('a failure to write the output is reported', async (context) => {
   await using session = await context.client.openSession({ ttlMs: 60_000 })
-
   await session.acquire('listed')
 
   const listing = start([openSync('/dev/full', 'w'), 'pipe'], 'ls')
-  const told = text(listing.stderr as NonNullable<typeof listing.stderr>)
+  const errorOutput = text(listing.stderr as NonNullable<typeof listing.stderr>)
   equal(await once(listing, 'exit'), [1, null])
-  match(await told, /^The output could not be written: ENOSPC/)
+  match(await errorOutput, /^The output could not be written: ENOSPC/)
 })
 
 /**
- * Program that prints its parent's process id, and then each signal. It ends 100 ms after SIGUSR2, so that it
+ * Script that prints its parent's process id, and then each signal. It exits 100 ms after SIGUSR2, so that it
  * still prints other pending signals.
  */
-const counting = `
+const signalLogger = `
   for (const name of ['SIGTERM', 'SIGUSR2']) process.on(name, () => console.log(name))
   process.on('SIGUSR2', () => setTimeout(process.exit, 100))
   setInterval(() => {}, 1e6)
@@ -168,21 +168,21 @@ const isPending = (pid: number): boolean =>
 
 for (const hasTerminal of [false, true]) {
   test(`a signal to the whole process group reaches a command once${hasTerminal ? ', at a terminal too' : ''}`, async () => {
-    const quorate = [process.execPath, ...program, 'lock', 'run', 'group', ...lasting].join(' ')
-    const env = { ...process.env, COUNTING: counting }
+    const quorate = [process.execPath, ...cliArgs, 'lock', 'run', 'group', ...longTtl].join(' ')
+    const env = { ...process.env, COUNTING: signalLogger }
     const line = `exec ${quorate} -- ${process.execPath} -e "$COUNTING"`
     const [file, args] = hasTerminal ? ['script', ['-qec', line, '/dev/null']] : ['sh', ['-c', line]]
     const running = spawn(file, args, { env, detached: true, stdio: ['ignore', 'pipe', 'inherit'] })
-    const ended = once(running, 'exit')
+    const exited = once(running, 'exit')
     const lines: string[] = []
 
-    for await (const said of createInterface(running.stdout)) {
-      lines.push(said.trim())
+    for await (const outputLine of createInterface(running.stdout)) {
+      lines.push(outputLine.trim())
       const pid = Number(lines[0])
 
       if (lines.length === 1) {
         // A terminal signals only the whole group. Without a terminal, act like timeout(1), which signals the
-        // program and then the group.
+        // process and then the group.
         if (!hasTerminal) process.kill(pid, 'SIGTERM')
         process.kill(-pid, 'SIGTERM')
       }
@@ -193,27 +193,27 @@ for (const hasTerminal of [false, true]) {
       }
     }
 
-    await ended
+    await exited
 
     equal(lines.slice(1), ['SIGTERM', 'SIGUSR2'])
   })
 }
 
 test('at a terminal, the command receives each signal once, whether it was sent to quorate alone or to the whole group', async () => {
-  const quorate = [process.execPath, ...program, 'lock', 'run', 'alone', ...lasting].join(' ')
+  const quorate = [process.execPath, ...cliArgs, 'lock', 'run', 'alone', ...longTtl].join(' ')
   const line = `exec ${quorate} -- ${process.execPath} -e "$COUNTING"`
-  const env = { ...process.env, COUNTING: counting }
+  const env = { ...process.env, COUNTING: signalLogger }
   const running = spawn('script', ['-qec', line, '/dev/null'], { env, stdio: ['ignore', 'pipe', 'inherit'] })
-  const ended = once(running, 'exit')
+  const exited = once(running, 'exit')
   const lines: string[] = []
 
-  for await (const said of createInterface(running.stdout)) {
-    lines.push(said.trim())
+  for await (const outputLine of createInterface(running.stdout)) {
+    lines.push(outputLine.trim())
     const pid = Number(lines[0])
     if (lines.length === 1) process.kill(-pid, 'SIGTERM')
 
     if (lines.length === 2) {
-      // Quorate ignores this signal as a repetition of the first. But the signal still ends the `cat` that
+      // Quorate ignores this signal as a repetition of the first. But the signal still kills the `cat` that
       // detects signals to the whole group (see `GroupWitness`). Quorate must still forward the third signal,
       // which goes to quorate alone.
       await sleep(sameSignalMs / 2)
@@ -233,12 +233,12 @@ test('at a terminal, the command receives each signal once, whether it was sent 
     }
   }
 
-  await ended
+  await exited
 
-  is(lines.filter((each) => each === 'SIGTERM').length, 4)
+  is(lines.filter((outputLine) => outputLine === 'SIGTERM').length, 4)
 })
 
-test('a signal ends a wait, and the request leaves the queue', async (context) => {
+test('a signal cancels the wait, and the request leaves the queue', async (context) => {
   await using session = await context.client.openSession({ ttlMs: 60_000 })
   await using _ = await session.acquire('busy')
 
@@ -247,7 +247,7 @@ test('a signal ends a wait, and the request leaves the queue', async (context) =
     ['SIGUSR1', 10],
     ['SIGUSR2', 12],
   ] as const) {
-    const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
+    const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...longTtl, '--', 'true')
 
     await waitUntil(async () => (await context.client.get('busy')).waiting > 0)
     waiting.kill(signal)
@@ -257,22 +257,22 @@ test('a signal ends a wait, and the request leaves the queue', async (context) =
   }
 })
 
-test('after a signal, quorate exits soon although its only node hangs, and at once after a second Ctrl-C', async (context) => {
+test('if its only node hangs, quorate exits soon after a signal, and immediately after a second Ctrl-C', async (context) => {
   const relay = await Relay.open(context.nodes.url(1))
   const run = (...args: string[]) =>
-    start(['pipe', 'pipe'], 'run', '--url', relay.url, ...lasting, 'hung', '--', ...args)
+    start(['pipe', 'pipe'], 'run', '--url', relay.url, ...longTtl, 'hung', '--', ...args)
   const holder = run('sh', '-c', 'echo; exec sleep 60')
-
   await firstLine(holder)
   const patient = run('true')
   const impatient = run('true')
   await waitUntil(async () => (await context.client.get('hung')).waiting >= 2)
+
   relay.hang()
   const signalledMs = performance.now()
-  const exits = [holder, patient, impatient].map((each) => once(each, 'exit'))
-  for (const each of [holder, patient]) each.kill('SIGINT')
+  const exits = [holder, patient, impatient].map((child) => once(child, 'exit'))
+  for (const child of [holder, patient]) child.kill('SIGINT')
   const repeat = setInterval(() => impatient.kill('SIGINT'), 100)
-  const first = await Promise.race(exits.map(async (exit, place) => [place, await exit]))
+  const first = await Promise.race(exits.map(async (exit, index) => [index, await exit]))
   clearInterval(repeat)
 
   equal(first, [2, [130, null]])
@@ -283,14 +283,14 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   await relay.close()
 })
 
-test('a `lock run` inside one of the same lock fails, also with another lock between them', async () => {
+test('nesting `lock run` on the same lock fails, even with another lock in between', async () => {
   const nested = (lock: string, ...options: string[]) => [
     process.execPath,
-    ...program,
+    ...cliArgs,
     'lock',
     'run',
     lock,
-    ...lasting,
+    ...longTtl,
     ...options,
     '--',
   ]
@@ -299,13 +299,12 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
     ['pipe', 'pipe'],
     'run',
     'outer',
-    ...lasting,
+    ...longTtl,
     '--',
     ...nested('between'),
     ...nested('outer'),
     'true',
   )
-
   match(
     await text(running.stderr as NodeJS.ReadableStream),
     /runs inside another one that holds the lock 'outer'/,
@@ -316,21 +315,19 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
     'run',
     'both',
     '--shared',
-    ...lasting,
+    ...longTtl,
     '--',
     ...nested('both', '--shared'),
     'true',
   )
-
   equal(await once(sharing, 'exit'), [0, null])
 })
 
 test('a `lock run` that waits for five seconds says who holds the lock', async ({ client }) => {
   await using session = await client.openSession({ application: 'the holder', ttlMs: 60_000 })
-
   await session.acquire('busy')
 
-  const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
+  const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...longTtl, '--', 'true')
   match(
     `${await once(waiting.stderr as NodeJS.ReadableStream, 'data')}`,
     "Waiting for the lock 'busy': held by the holder",

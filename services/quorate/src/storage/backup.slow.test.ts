@@ -17,11 +17,11 @@ import { finish, openNodes, start, token } from '../program.test-support.ts'
 const test = suite('quorate backup')
 const nodes = await openNodes()
 const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
-const whole = join(folder, 'whole')
+const completeBackup = join(folder, 'whole')
 
 /** Stays empty, because all backups into it fail. */
-const empty = mkdtempSync(join(folder, 'empty-'))
-const failing = join(empty, 'file')
+const emptyFolder = mkdtempSync(join(folder, 'empty-'))
+const failedBackup = join(emptyFolder, 'file')
 
 test.after(async () => {
   await nodes.close()
@@ -34,29 +34,30 @@ async function openProxy(respond: RequestListener) {
     respond(request, response.setHeader('content-type', 'application/vnd.quorate.backup')),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
 }
 
-test('the first node that answers sends the backup, which only its owner can read', async () => {
+test('the first node that responds sends the backup, which only its owner can read', async () => {
   await finish('kv', 'put', 'greeting', 'hello', '--url', nodes.url(1))
+
   const urls = ['--url', 'http://127.0.0.1:1', '--url', nodes.url(2)]
-  const { code, out, problems } = await finish('backup', whole, ...urls, '--token', token, '--json')
+  const { code, out, problems } = await finish('backup', completeBackup, ...urls, '--token', token, '--json')
   equal([code, problems], [0, []])
 
-  const { size, mode } = statSync(whole)
-  const { digest, snapshot } = JSON.parse((await finish('inspect', whole, '--json')).out.join())
-  equal(JSON.parse(out.join()), { file: whole, bytes: size, digest, index: snapshot.index })
+  const { size, mode } = statSync(completeBackup)
+  const { digest, snapshot } = JSON.parse((await finish('inspect', completeBackup, '--json')).out.join())
+  equal(JSON.parse(out.join()), { file: completeBackup, bytes: size, digest, index: snapshot.index })
   is(mode & 0o777, 0o600)
-  match((await finish('replay', whole)).out.join(), /key: 'greeting',\s+value: 'hello'/)
+  match((await finish('replay', completeBackup)).out.join(), /key: 'greeting',\s+value: 'hello'/)
 })
 
-test("without a token, only the operator's socket gives a backup", async () => {
-  const refused = await finish('backup', failing, '--url', nodes.url(1))
-
-  is(refused.code, 1)
-  match(refused.problems.join(), /as root .* or use the access token of an operator/)
-  equal(readdirSync(empty), [])
+test('without a token, a backup is available only through the operator socket', async () => {
+  const denied = await finish('backup', failedBackup, '--url', nodes.url(1))
+  is(denied.code, 1)
+  match(denied.problems.join(), /as root .* or use the access token of an operator/)
+  equal(readdirSync(emptyFolder), [])
 
   const socket = join(folder, 'operator')
   await using _ = await openOperatorSocket(nodes.node(1).app, socket)
@@ -64,35 +65,34 @@ test("without a token, only the operator's socket gives a backup", async () => {
 })
 
 test('a truncated download leaves no file, even if HTTP reports a success', async () => {
-  using proxy = await openProxy((_, response) => response.end(readFileSync(whole).subarray(0, -1)))
+  using proxy = await openProxy((_, response) => response.end(readFileSync(completeBackup).subarray(0, -1)))
 
-  const { code, out, problems } = await finish('backup', failing, '--url', proxy.url)
+  const { code, out, problems } = await finish('backup', failedBackup, '--url', proxy.url)
 
-  equal([code, out, readdirSync(empty)], [1, [], []])
+  equal([code, out, readdirSync(emptyFolder)], [1, [], []])
   match(problems.join(), /ends too early.* No file was left/)
 })
 
-test('a download shows its progress under another name, and Ctrl-C removes it', async () => {
+test('a download shows progress and writes to a temporary file, which Ctrl-C removes', async () => {
   using proxy = await openProxy((_, response) => {
     const timer = setInterval(() => response.write(Buffer.alloc(2 ** 16)), 10)
     response.on('close', () => clearInterval(timer))
   })
   const shown: string[] = []
-  const { code, problems, interrupt } = start(['backup', failing, '--url', proxy.url], {
-    progress: (text) => shown.push(text),
+  const { code, problems, interrupt } = start(['backup', failedBackup, '--url', proxy.url], {
+    progress: (message) => shown.push(message),
   })
 
   await waitUntil(() => shown.length > 0)
   match(shown.at(-1) ?? '', /^\d+ MiB written$/)
-  match(readdirSync(empty).join(), /^\.file\.[\w-]+\.unfinished$/)
+  match(readdirSync(emptyFolder).join(), /^\.file\.[\w-]+\.unfinished$/)
 
   interrupt()
-  equal([await code, problems, shown.at(-1), readdirSync(empty)], [130, [], '', []])
+  equal([await code, problems, shown.at(-1), readdirSync(emptyFolder)], [130, [], '', []])
 })
 
 test('`-` streams a backup, and fails if it is incomplete', async () => {
   const piped = start(['backup', '-', '--url', nodes.url(1), '--token', token])
-
   equal([await piped.code, piped.problems], [0, []])
 
   const file = join(folder, 'piped')

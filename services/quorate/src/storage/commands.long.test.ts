@@ -14,9 +14,10 @@ import { putKey } from '../kv/keys.test-support.ts'
 import { finish } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 
-const test = suite('commands for storages')
+const test = suite('storage commands')
 const folder = new TestFolder()
 const machine = fileURLToPath(new URL('../../../../test/support/ledger.ts', import.meta.url))
+
 await folder.runGroup('', {}, async (replicas) => {
   await replicas[0]?.submit.later({ word: 'x', afterMs: 3_600_000 })
   await note(replicas, 'a', 6)
@@ -26,24 +27,25 @@ await folder.runGroup('-small', { limits: smallLog }, async (replicas) => {
   // Snapshots are written in the background, and the tests need one that makes index 1 too old.
   while ((replicas[0]?.status.stored?.snapshot ?? 0) < 2) await note(replicas, 'b', 1)
 })
+
 const full = folder.storage(1)
 const small = folder.storage(1, '-small')
 
 /** Runs a command that must succeed. Returns its output. */
-async function done(...args: string[]): Promise<string> {
+async function succeeds(...args: string[]): Promise<string> {
   const { code, out, problems } = await finish(...args)
   equal([code, problems], [0, []])
   return out.join('\n')
 }
 
-async function fails(words: RegExp, ...args: string[]): Promise<void> {
+async function fails(expected: RegExp, ...args: string[]): Promise<void> {
   const { code, out, problems } = await finish(...args)
   equal([code, out, problems.length], [1, [], 1])
-  match(problems[0] ?? '', words)
+  match(problems[0] ?? '', expected)
 }
 
-test('inspect prints the owner, the promises and the contents of a storage', async () => {
-  const text = await done('inspect', small)
+test("inspect prints a data directory's owner, promises and contents", async () => {
+  const text = await succeeds('inspect', small)
 
   for (const line of [
     /^replica +of group 'ledger' on node 1, machine 'ledger'$/m,
@@ -59,27 +61,27 @@ test('inspect prints the owner, the promises and the contents of a storage', asy
     match(text, line)
   }
 
-  const found = JSON.parse(await done('inspect', full, '--json'))
-  equal([found.snapshot, found.log.first, found.log.last], [null, 1, found.log.entries])
-  equal([found.owner.nodeid, found.archives, found.digest], [1, [], null])
+  const info = JSON.parse(await succeeds('inspect', full, '--json'))
+  equal([info.snapshot, info.log.first, info.log.last], [null, 1, info.log.entries])
+  equal([info.owner.nodeid, info.archives, info.digest], [1, [], null])
 })
 
 test('log prints one line for each entry, and marks those that are not known to be committed', async () => {
-  const lines = (await done('log', full)).split('\n')
+  const lines = (await succeeds('log', full)).split('\n')
 
   const view = /^1 {3}\S+ view \d+\.1, participants 1:\d+, 2:\d+, 3:\d+; members .*; protocol 1, machine 1$/
   match(lines.find((line) => line.includes(' view ')) ?? '', view)
 
-  const note2 = lines.find((line) => line.includes("note('a1')")) ?? ''
-  match(note2, /^\d+ [ ?] 20\d\d-\S+Z commands node 2, session \d+, number 1: note\('a1'\)$/)
+  const noteLine = lines.find((line) => line.includes("note('a1')")) ?? ''
+  match(noteLine, /^\d+ [ ?] 20\d\d-\S+Z commands node 2, session \d+, number 1: note\('a1'\)$/)
   ok(lines.some((line) => line.includes("later({ word: 'x', afterMs: 3600000 })")))
 
-  const found = JSON.parse(await done('inspect', full, '--json'))
+  const info = JSON.parse(await succeeds('inspect', full, '--json'))
   const unknown = lines.filter((line) => /^\d+ \?/.test(line)).length
-  is(unknown, found.log.last - found.record.commit)
-  equal((await done('log', full, '--from', '2', '--to', '3')).split('\n'), lines.slice(1, 3))
+  is(unknown, info.log.last - info.record.commit)
+  equal((await succeeds('log', full, '--from', '2', '--to', '3')).split('\n'), lines.slice(1, 3))
 
-  const { last } = found.log
+  const { last } = info.log
   const range = new RegExp(`no such entry: this log has entries 1 to ${last}$`)
   await fails(range, 'log', full, '--from', `${last + 1}`)
 })
@@ -88,16 +90,17 @@ test('log prints how many commands of an entry it omits', async () => {
   await folder.runGroup('-many', { voters: [1] }, async ([replica]) => {
     await Promise.all(Array.from({ length: 50 }, (_, i) => replica?.submit.note(`m${i}`)))
   })
-  const lines = (await done('log', folder.storage(1, '-many'))).split('\n')
+
+  const lines = (await succeeds('log', folder.storage(1, '-many'))).split('\n')
 
   const shown = lines.join('').match(/note\(/g)?.length ?? 0
-  const left = lines.reduce((sum, line) => sum + Number(/; … (\d+) more$/.exec(line)?.[1] ?? 0), 0)
-  ok(left > 0)
-  is(shown + left, 50)
+  const omitted = lines.reduce((sum, line) => sum + Number(/; … (\d+) more$/.exec(line)?.[1] ?? 0), 0)
+  ok(omitted > 0)
+  is(shown + omitted, 50)
 })
 
 test('log --json names the node of each command, even if the log has no VIEW entry', async () => {
-  const lines = (await done('log', small, '--json')).split('\n').map((line) => JSON.parse(line))
+  const lines = (await succeeds('log', small, '--json')).split('\n').map((line) => JSON.parse(line))
   for (const { index, nodeid, commands, committed } of lines) {
     ok(index > 1 && [1, 2, 3].includes(nodeid) && typeof committed === 'boolean')
     equal(Object.keys(commands[0]), ['name', 'input'])
@@ -105,16 +108,16 @@ test('log --json names the node of each command, even if the log has no VIEW ent
 })
 
 test('replay prints the state at an index, including bytes, maps and tables', async () => {
-  const { log, record } = JSON.parse(await done('inspect', full, '--json'))
+  const { log, record } = JSON.parse(await succeeds('inspect', full, '--json'))
 
-  const text = await done('replay', full, '--machine', machine, '--to', String(log.last))
+  const text = await succeeds('replay', full, '--machine', machine, '--to', String(log.last))
   match(text, new RegExp(`^index ${log.last}, digest \\d+, time 20\\S+Z, version 1\n`))
   match(text, /words: \[ 'a0', 'a1', 'a2', 'a3', 'a4', 'a5' \]/)
   match(text, /marks: Map\(6\) \{ 'a0' => 1/)
   match(text, /rows: Map\(6\) \{\s+'a0' => \{ word: 'a0' \}/)
   match(text, /last: bytes\(2\) 6135/)
 
-  const { state, index } = JSON.parse(await done('replay', full, '--machine', machine, '--json'))
+  const { state, index } = JSON.parse(await succeeds('replay', full, '--machine', machine, '--json'))
   is(index, record.commit)
   equal(state.marks.$map[0], ['a0', 1])
   equal(state.rows.$table[1], ['a1', { word: 'a1' }])
@@ -122,76 +125,79 @@ test('replay prints the state at an index, including bytes, maps and tables', as
 })
 
 test('replay fails if the index or the machine does not exist', async () => {
-  const { snapshot, log } = JSON.parse(await done('inspect', small, '--json'))
-  const at = (index: number) => ['replay', small, '--machine', machine, '--to', String(index)]
+  const { snapshot, log } = JSON.parse(await succeeds('inspect', small, '--json'))
+  const replayTo = (index: number) => ['replay', small, '--machine', machine, '--to', String(index)]
 
   const oldest = new RegExp(`index 1 is too old: the oldest state available is ${snapshot.index}`)
-  await fails(oldest, ...at(1))
+  await fails(oldest, ...replayTo(1))
 
-  await done(...at(snapshot.index))
-  await fails(/index \d+ is beyond the log: its last entry is \d+/, ...at(log.last + 1))
+  await succeeds(...replayTo(snapshot.index))
+  await fails(/index \d+ is beyond the log: its last entry is \d+/, ...replayTo(log.last + 1))
 
-  const file = (name: string, content: string): string => {
+  const writeModule = (name: string, content: string): string => {
     writeFileSync(folder.file(name), content)
     return folder.file(name)
   }
-  const none = file('none.mjs', 'export const a = 1')
-  const bad = file('bad.mjs', 'throw new Error("oh")')
-  const by = (module: string) => ['replay', full, '--machine', module]
-  await fails(/none.mjs exports no machine\. Export the result of defineMachine/, ...by(none))
-  await fails(/absent.mjs does not exist/, ...by(folder.file('absent.mjs')))
-  await fails(/could not be loaded: oh/, ...by(bad))
+  const none = writeModule('none.mjs', 'export const a = 1')
+  const bad = writeModule('bad.mjs', 'throw new Error("oh")')
+  const replayWith = (module: string) => ['replay', full, '--machine', module]
+  await fails(/none.mjs exports no machine\. Export the result of defineMachine/, ...replayWith(none))
+  await fails(/absent.mjs does not exist/, ...replayWith(folder.file('absent.mjs')))
+  await fails(/could not be loaded: oh/, ...replayWith(bad))
 
-  const misspelt = file('misspelt.mjs', "import { raedFile } from 'node:fs'")
-  await fails(/an export named 'raedFile'$/, ...by(misspelt))
+  const misspelt = writeModule('misspelt.mjs', "import { raedFile } from 'node:fs'")
+  await fails(/an export named 'raedFile'$/, ...replayWith(misspelt))
   for (const content of ['export const a = 1', "import 'node:fs'"]) {
-    await fails(/It must be an ES module/, ...by(file(`${content.slice(0, 6)}.cjs`, content)))
+    await fails(/It must be an ES module/, ...replayWith(writeModule(`${content.slice(0, 6)}.cjs`, content)))
   }
-  await fails(/has no machine 'x'\. Use --export ledger/, ...by(machine), '--export', 'x')
+  await fails(/has no machine 'x'\. Use --export ledger/, ...replayWith(machine), '--export', 'x')
 })
 
 test('without --machine, replay uses the machine of quorate serve', async () => {
-  const own = join(folder.path, 'own')
+  const path = join(folder.path, 'own')
   const network = new MemoryNetwork({ nodes: [1] })
   const node = await openNode(service, {
     group: 'quorate',
     transport: network.node(1),
     voters: [1],
-    storage: await openStorage({ path: own }),
+    storage: await openStorage({ path: path }),
     log: null,
   })
 
   await putKey(node.replica.part('store'), 'a', '1')
   await node.close()
-  match(await done('replay', own), /keys: Map\(1\) \{ 'a' =>/)
+  match(await succeeds('replay', path), /keys: Map\(1\) \{ 'a' =>/)
 
   const other = await finish('replay', full)
   is(other.code, 2)
   match(other.problems[0] ?? '', /machine 'ledger'.*--machine/)
 })
 
-test('a machine with another name or version is refused', async () => {
+test('a machine with a different name or version is rejected', async () => {
   const other = fileURLToPath(new URL('other-machines.test-support.ts', import.meta.url))
+  const replayWith = (name: string) => ['replay', full, '--machine', other, '--export', name]
 
-  const by = (name: string) => ['replay', full, '--machine', other, '--export', name]
-
-  await fails(/belongs to the machine 'ledger', not to 'other'/, ...by('other'))
-  await fails(/has version 1, but this build has version 4 .*First upgrade/, ...by('newer'))
+  await fails(/belongs to the machine 'ledger', not to 'other'/, ...replayWith('other'))
+  await fails(/has version 1, but this build has version 4 .*First upgrade/, ...replayWith('newer'))
   await fails(/as its default export\. Use --export newer or other/, 'replay', full, '--machine', other)
 })
 
-test('a storage can be backed up and restored', async () => {
+test('a data directory can be backed up and restored', async () => {
   const file = folder.file('one.backup')
 
   match(
-    await done('backup', file, '--storage', full),
+    await succeeds('backup', file, '--storage', full),
     /one\.backup: [\d,]+ bytes, .* entry \d+\nsha256 [0-9a-f]{64}$/,
   )
 
-  const { digest } = JSON.parse(await done('inspect', file, '--json'))
-  match(await done('inspect', file), new RegExp(`^sha256 +${digest}$`, 'm'))
-  is(await done('log', file), await done('log', full))
-  is(await done('replay', file, '--machine', machine), await done('replay', full, '--machine', machine))
+  const { digest } = JSON.parse(await succeeds('inspect', file, '--json'))
+  match(await succeeds('inspect', file), new RegExp(`^sha256 +${digest}$`, 'm'))
+  is(await succeeds('log', file), await succeeds('log', full))
+  is(
+    await succeeds('replay', file, '--machine', machine),
+    await succeeds('replay', full, '--machine', machine),
+  )
+
   await fails(/one\.backup exists/, 'backup', file, '--storage', full)
   for (const within of ['day.backup', 'storage/day.backup']) {
     await fails(/belongs to the storage of a replica/, 'backup', join(full, within), '--storage', full)
@@ -207,15 +213,15 @@ test('a storage can be backed up and restored', async () => {
   )
 
   const to = folder.file('restored')
-  const said = await done('restore', file, to, '--voters', '4,5', '--node', '5', '--group', 'g')
-  match(said, /of group 'g' on node 5, .*\nnew group id \d+\nvoters 4, 5 by majority\n/)
+  const output = await succeeds('restore', file, to, '--voters', '4,5', '--node', '5', '--group', 'g')
+  match(output, /of group 'g' on node 5, .*\nnew group id \d+\nvoters 4, 5 by majority\n/)
   match(
-    said,
+    output,
     /one with an empty data directory on each other node \(4\).*Never start a replica of the old group/,
   )
-  match(said, /revoked after this backup are valid again/)
+  match(output, /revoked after this backup are valid again/)
 
-  const { record, log } = JSON.parse(await done('inspect', to, '--json'))
+  const { record, log } = JSON.parse(await succeeds('inspect', to, '--json'))
   equal([record.commit, record.certain, record.blank], [log.last, log.last, false])
   await fails(/is not empty\. Choose another directory/, 'restore', file, to)
   await fails(/is not a backup/, 'restore', machine, folder.file('x'))
@@ -231,17 +237,18 @@ test('archives can be read', async () => {
   const { owner, record } = stored
   await new Promise<void>((resolve) => storage.write({ archive: true, owner, record }, () => resolve()))
   await storage.close()
-  match(await done('inspect', path), /^archive 1 +committed up to \d+, log up to \d+$/m)
-  match(await done('inspect', path), /^log +no entry after 0$/m)
-  match(await done('log', path, '--archive', '1'), /note\('old1'\)/)
 
-  await done('backup', folder.file('archive.backup'), '--storage', path, '--archive', '1')
-  match(await done('log', folder.file('archive.backup')), /note\('old1'\)/)
+  match(await succeeds('inspect', path), /^archive 1 +committed up to \d+, log up to \d+$/m)
+  match(await succeeds('inspect', path), /^log +no entry after 0$/m)
+  match(await succeeds('log', path, '--archive', '1'), /note\('old1'\)/)
+
+  await succeeds('backup', folder.file('archive.backup'), '--storage', path, '--archive', '1')
+  match(await succeeds('log', folder.file('archive.backup')), /note\('old1'\)/)
   await fails(/has no archive 2\. The highest archive number is 1/, 'log', path, '--archive', '2')
   await fails(/contains no archive/, 'inspect', full, '--archive', '1')
 })
 
-test('a missing or an empty storage is refused', async () => {
+test('a missing or empty data directory is rejected', async () => {
   const path = folder.file('nowhere')
 
   await fails(/nowhere does not exist; give the directory/, 'inspect', path)
@@ -271,7 +278,7 @@ for (const args of [
   ['restore', 'a', 'b', '--voters', '1,'],
   ['restore', 'a', 'b', '--policy', 'some'],
 ]) {
-  test(`wrong arguments give exit code 2 and an explanation: ${args.join(' ')}`, async () => {
+  test(`invalid arguments exit with code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, out, problems } = await finish(...args)
     equal([code, out], [2, []])
     match(problems.join('\n'), /^(Usage: quorate|.+\n(.+\n)*See quorate( \w+)? --help\.$)/)
@@ -279,9 +286,9 @@ for (const args of [
 }
 
 test('--help and --version succeed', async () => {
-  match(await done('--version'), /^\d+\.\d+\.\d+/)
-  match(await done('--help'), /^Usage: quorate .*backup .*inspect .*log .*replay .*restore /s)
-  match(await done('log', '--help'), /--from <n>/)
+  match(await succeeds('--version'), /^\d+\.\d+\.\d+/)
+  match(await succeeds('--help'), /^Usage: quorate .*backup .*inspect .*log .*replay .*restore /s)
+  match(await succeeds('log', '--help'), /--from <n>/)
 })
 
 test('the folder is removed', () => folder.remove())

@@ -1,5 +1,5 @@
-// Floods every method of etcd's API with requests from weak clients, over gRPC and the gateway, and checks
-// the log.
+// Floods every method of etcd's API with requests from unprivileged clients, over gRPC and the gateway, and
+// checks the log.
 
 import { once } from 'node:events'
 import { request } from 'node:http'
@@ -16,7 +16,7 @@ import { GrpcClient } from './client.test-support.ts'
 import { findPaths } from './gateway.ts'
 import { readEtcdProtocol } from './protocol.ts'
 
-const test = suite<Context>("the audit of etcd's API")
+const test = suite<Context>('auditing of the etcd API')
 const log = new RecordingLog()
 
 test.before(async (context) => {
@@ -32,7 +32,7 @@ test.after(({ group }) => group.close())
 
 const methods = (readEtcdProtocol().nestedArray as protobuf.Namespace[])
   .flatMap(({ nestedArray }) => nestedArray)
-  .filter((each) => each instanceof protobuf.Service)
+  .filter((nested) => nested instanceof protobuf.Service)
   .flatMap(({ name, methods }) => Object.keys(methods).map((method) => [name, method] as const))
 
 /** Sends a padded request to the gateway, and returns its status. */
@@ -48,32 +48,33 @@ async function post(
   return response.status
 }
 
-test('no weak client can flood the log', async ({ group }) => {
-  // These fields make `Compact` and `Alarm` changes. Other methods ignore them.
+test('an unprivileged client cannot flood the log', async ({ group }) => {
+  // These fields turn `Compact` and `Alarm` into writes. Other methods ignore them.
   const body = { revision: 1, action: 'ACTIVATE', alarm: 'NOSPACE' }
 
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (let round = 0; round < 5; round++) {
       using client = new GrpcClient(group.url(1), token === '' ? {} : { token })
-      const end = new AbortController()
+      const controller = new AbortController()
 
       for (const [name, method] of methods) {
         const posts = findPaths(name, method).map((path) =>
-          post(group.url(1) + path, token, body, end.signal),
+          post(group.url(1) + path, token, body, controller.signal),
         )
         // Some calls never respond, such as a watch without keys.
         await Promise.race([Promise.all([...posts, client.ask(`${name}/${method}`, body)]), sleep(100)])
       }
 
-      end.abort()
+      controller.abort()
     }
   }
 
   log.assertBounded([])
 })
 
-test('after the flood, each action of an operator has both lines', async ({ group }) => {
+test('after the flood, each operator action still logs its start and its outcome', async ({ group }) => {
   using client = new GrpcClient(group.url(1), { token: 'operator' })
+
   for (const [name, method, body, status] of [
     ['KV', 'Compact', { revision: 1_000_000 }, 400],
     ['Maintenance', 'Alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE' }, 200],
@@ -88,9 +89,9 @@ test('after the flood, each action of an operator has both lines', async ({ grou
 test("the audit names the operator's socket as the origin", async ({ group }) => {
   const socketPath = join(temporaryFolder('audit'), 'operator')
   await using _ = await openOperatorSocket(group.node(1).app, socketPath)
+
   const sent = request({ socketPath, agent: false, method: 'POST', path: '/v3/kv/compaction' })
   const [response] = await once(sent.end('{"revision":1}'), 'response')
-
   await once(response.resume(), 'end')
 
   equal(

@@ -39,14 +39,15 @@ async function openWithBlankNode() {
   return group
 }
 
-test("a blank node serves only those of etcd's methods that describe the node", async () => {
+test('a blank node serves only the etcd methods that describe the node', async () => {
   await using group = await openWithBlankNode()
   using client = new GrpcClient(group.url(3))
   const methods = (readEtcdProtocol().nestedArray as protobuf.Namespace[])
     .flatMap(({ nestedArray }) => nestedArray)
     .filter((nested) => nested instanceof protobuf.Service)
     .flatMap(({ name, methods }) => Object.keys(methods).map((method) => `${name}/${method}`))
-  // Each method takes the fields that it knows.
+
+  // Each method ignores the fields that it does not know.
   const leader = { name: 'YQ==', key, rev: 2, lease: 7 }
   const request = {
     ...range,
@@ -62,6 +63,7 @@ test("a blank node serves only those of etcd's methods that describe the node", 
     const { error } = await client.ask(method, request)
     if (error !== 'etcdserver: request timed out') served.push(method)
   }
+
   equal(served.sort(), ['Cluster/MemberList', 'Maintenance/Defragment', 'Maintenance/Status'])
 })
 

@@ -1,5 +1,4 @@
-// The differential test cannot show these cases: calls that wait, nodes that fail, and clients that
-// misbehave.
+// Cases that the differential test cannot cover: calls that wait, nodes that fail and clients that misbehave.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -13,7 +12,7 @@ import { KeyValueStore } from '../server/key-value-store.ts'
 import { type Context, openNodes } from '../server/three-nodes.test-support.ts'
 import { GrpcClient } from './client.test-support.ts'
 
-const test = suite<Context & { client: GrpcClient }>("calls of etcd's clients")
+const test = suite<Context & { client: GrpcClient }>('etcd client calls')
 
 const bytes = (text: string): Buffer => Buffer.from(text)
 const key = bytes('a')
@@ -29,18 +28,19 @@ test.after.each(async ({ group, client }) => {
   await group.close()
 })
 
-test('a slow watcher is held back, and gets its progress only after all its events', async ({
+test('a slow watcher is throttled, and gets its progress notification only after all its events', async ({
   group,
   client,
 }) => {
   using slow = new GrpcClient(group.url(2))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
-
   await watch.next()
+
   for (let count = 0; count < 20; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await group.node(2).replica.barrier()
-  const [, kept] = /call_memory_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
-  ok(Number(kept) < 500_000, kept)
+  const [, bufferedBytes] =
+    /call_memory_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
+  ok(Number(bufferedBytes) < 500_000, bufferedBytes)
 
   watch.send({ progress_request: {} })
   for (let revision = 2; revision <= 21; revision++) {
@@ -51,19 +51,19 @@ test('a slow watcher is held back, and gets its progress only after all its even
   equal([header.revision, watch_id], [21, -1])
 })
 
-test('a watcher that a compaction has overtaken is cancelled, and misses nothing before that', async ({
+test('a watcher that is overtaken by a compaction is cancelled, and misses no events until then', async ({
   group,
   client,
 }) => {
   using slow = new GrpcClient(group.url(1))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
-
   await watch.next()
+
   for (let count = 0; count < 10; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await client.ask('KV/Compact', { revision: 11 })
   await waitUntil(() => group.node(1).replica.state.intact === 11)
-  let response = await watch.next()
 
+  let response = await watch.next()
   for (let revision = 2; !response.canceled; response = await watch.next()) {
     is(response.events[0].kv.mod_revision, revision++)
   }
@@ -75,12 +75,13 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
  * their fragments.
  */
 async function startFragments({ group, client }: Context & { client: GrpcClient }, fragmented: GrpcClient) {
-  const keys = Array.from({ length: 3_000 }, (_, place) => `key${1_000 + place}`)
+  const keys = Array.from({ length: 3_000 }, (_, index) => `key${1_000 + index}`)
   const success = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(1_000), lease: null }) as const)
   const caller = { name: 'root', hasShare: false }
   const { submit } = group.node(1).replica
   await submit.$settings({ requestBytesMax: 100_000 })
   await submit.transact({ comparisons: [], success, failure: [], caller })
+
   const watch = fragmented.open('Watch/Watch')
   for (const watch_id of [1, 2]) {
     await watch.send({ create_request: { ...all, watch_id, fragment: true, prev_kv: true } }).next()
@@ -91,7 +92,7 @@ async function startFragments({ group, client }: Context & { client: GrpcClient 
   return { watch, keys }
 }
 
-test('the fragments of a revision follow each other, without a gap', async (context) => {
+test('the fragments of a revision arrive consecutively, without gaps', async (context) => {
   using slow = new GrpcClient(context.group.url(1))
   const { watch, keys } = await startFragments(context, slow)
 
@@ -123,7 +124,7 @@ test('a compaction between two fragments cancels the watch', async (context) => 
   equal([response.canceled, response.compact_revision], [true, 4])
 })
 
-test("a response is limited by the node's memory, and a page ends early", async ({ client }) => {
+test("the node's memory limits a response, and cuts a page short", async ({ client }) => {
   for (const name of 'abcdefghij') {
     await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
   }
@@ -134,19 +135,20 @@ test("a response is limited by the node's memory, and a page ends early", async 
   equal([kvs.length, more], [8, true])
 })
 
-test('a lock waits for the older contender, and a client that leaves gives up its place', async ({
+test('a lock waits for earlier contenders, and a client that disconnects leaves the queue', async ({
   group,
   client,
 }) => {
   const { replica } = group.node(1)
   const lock = (lease: number) => client.open('Lock/Lock').send({ name: key, lease })
-
   for (const ID of [1, 2, 3]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
   await lock(1).next()
+
   const leaving = lock(2)
   await waitUntil(() => replica.state.keys.size === 2)
   const third = lock(3).next()
   await waitUntil(() => replica.state.keys.size === 3)
+
   leaving.stream.destroy()
   await waitUntil(() => replica.state.keys.size === 2)
   const { header } = await client.ask('Lease/LeaseRevoke', { ID: 1 })
@@ -155,12 +157,8 @@ test('a lock waits for the older contender, and a client that leaves gives up it
   equal([`${granted.key}`, granted.header.revision], ['a/3', header.revision])
 })
 
-test('an import disturbs neither a waiter of a lock, nor an observer, nor a put', async ({
-  group,
-  client,
-}) => {
+test('an import does not disturb lock waiters, observers or puts', async ({ group, client }) => {
   const { replica } = group.node(1)
-
   for (const ID of [1, 2]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
   await client.ask('Lock/Lock', { name: key, lease: 1 })
   const observer = client.open('Election/Observe').send({ name: key })
@@ -182,24 +180,28 @@ test('an import disturbs neither a waiter of a lock, nor an observer, nor a put'
 
 test('an observer sees each leader, and each value that it proclaims', async ({ client }) => {
   const observer = client.open('Election/Observe').send({ name: key })
-  const seen = async (): Promise<string> => `${(await observer.next()).kv.value}`
+  const nextValue = async (): Promise<string> => `${(await observer.next()).kv.value}`
 
   const { leader } = await client.ask('Election/Campaign', { name: key, value: bytes('first') })
-  is(await seen(), 'first')
+  is(await nextValue(), 'first')
 
   const second = client.ask('Election/Campaign', { name: key, value: bytes('second') })
   const own = { ...leader, lease: `${BigInt(`0x${`${leader.key}`.slice(2)}`)}` }
   await client.ask('Election/Proclaim', { leader: own, value: bytes('again') })
-  is(await seen(), 'again')
+  is(await nextValue(), 'again')
 
   await client.ask('Election/Resign', { leader: own })
-  is(await seen(), 'second')
+  is(await nextValue(), 'second')
   ok((await second).leader)
 })
 
-test('a large page ends early, and a large range without a limit is refused', async ({ group, client }) => {
+test('a large page is cut short, and a large range without a limit is rejected', async ({
+  group,
+  client,
+}) => {
   await group.node(1).replica.submit.$settings({ responseBytesMax: 25_000 })
   for (const name of 'abc') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(10_000) })
+
   const { kvs, more, count } = await client.ask('KV/Range', { ...all, limit: 100 })
 
   equal([kvs.length, more, count], [2, true, 3])
@@ -207,9 +209,7 @@ test('a large page ends early, and a large range without a limit is refused', as
   is((await client.ask('KV/Range', { ...all, keys_only: true })).kvs.length, 3)
 })
 
-test('requests that are too large or malformed are refused, and the connection continues', async ({
-  client,
-}) => {
+test('oversized and malformed requests are rejected, and the connection stays usable', async ({ client }) => {
   const put = (size: number) => client.ask('KV/Put', { key, value: Buffer.alloc(size) })
 
   is((await put(1_600_000)).error, 'etcdserver: request is too large')
@@ -236,7 +236,6 @@ test('a transaction may have thousands of nested puts, unless each must be check
       request_txn: { success: Array.from({ length: 60 }, (_, inner) => make(bytes(`${outer}/${inner}`))) },
     }))
   const puts = nest((key) => ({ request_put: { key, value: key } }))
-
   const deletes = nest((name) => ({ request_delete_range: { key: Buffer.concat([key, name]) } }))
 
   match((await client.ask('KV/Txn', { success: [...deletes, ...puts] })).error, /too many operations/)
@@ -244,7 +243,7 @@ test('a transaction may have thousands of nested puts, unless each must be check
   is((await client.ask('KV/Txn', { success: puts })).header.revision, 2)
 })
 
-test('the gateway keeps all digits of a lease, and refuses a misspelt target', async ({ group }) => {
+test('the gateway preserves all digits of a lease id, and rejects a misspelt target', async ({ group }) => {
   const post = async (path: string, body: string) =>
     (await fetch(`${group.url(1)}/v3/${path}`, { method: 'POST', body })).text()
 
@@ -260,19 +259,20 @@ test('the gateway keeps all digits of a lease, and refuses a misspelt target', a
   match(await post('auth/user/add', '{}'), 'quorate token')
 })
 
-test('unread answers cost a client its connection, and not the node its memory', async ({
+test("a client that does not read its responses is disconnected before it exhausts the node's memory", async ({
   group,
   client,
 }) => {
   await client.ask('KV/Put', { key, value: Buffer.alloc(1_000_000) })
   using greedy = new GrpcClient(group.url(1))
+
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
   await once(greedy.session, 'close').catch(() => 'an error closes it, too')
 
   is((await client.ask('KV/Range', { key })).kvs[0].value.length, 1_000_000)
 })
 
-test('open calls keep their metadata in the heap, whose freed memory serves all other calls', async ({
+test('open calls keep their metadata on the heap, where other calls can reuse the freed memory', async ({
   group,
 }) => {
   const measureNativeStrings = (): number => {
@@ -285,6 +285,7 @@ test('open calls keep their metadata in the heap, whose freed memory serves all 
   using padded = new GrpcClient(group.url(1), { padding: 'x'.repeat(15_000) })
   await padded.ask('KV/Range', { key })
   const before = measureNativeStrings()
+
   for (let count = 0; count < 90; count++) padded.open('KV/Put')
   await padded.ask('KV/Range', { key })
 
@@ -292,10 +293,11 @@ test('open calls keep their metadata in the heap, whose freed memory serves all 
   ok(growth < 10 * 15_000, `${growth} bytes`)
 })
 
-test('a client that reads gets all its long responses, and keeps its watch', async ({ client }) => {
+test('a client that keeps reading gets all its large responses, and keeps its watch', async ({ client }) => {
   for (const name of 'abcd') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
   const watch = client.open('Watch/Watch').send({ create_request: { key: bytes('e') } })
   await watch.next()
+
   const reads = Array.from({ length: 20 }, () => client.ask('KV/Range', all))
   for (const { kvs, error } of await Promise.all(reads)) is(kvs?.length, 4, error)
 
@@ -307,10 +309,11 @@ for (const [path, request] of [
   ['/v3/kv/range', { key: 'YQ==' }],
   ['/queries/store/get', { key: 'a' }],
 ] as const) {
-  test(`a client that reads gets all its long responses from ${path}`, async ({ group, client }) => {
+  test(`a client that keeps reading gets all its large responses from ${path}`, async ({ group, client }) => {
     // The kernel would buffer a shorter response.
     await group.node(1).replica.submit.$settings({ requestBytesMax: 8 * 2 ** 20 })
     await client.ask('KV/Put', { key, value: Buffer.alloc(6_000_000, 'x') })
+
     const options = { method: 'POST', headers: { 'content-type': 'application/json' } }
     const read = async (): Promise<number> => {
       const response = await fetch(group.url(1) + path, { ...options, body: JSON.stringify(request) })
@@ -321,13 +324,13 @@ for (const [path, request] of [
   })
 }
 
-test('the limit for watches rejects only the new watch', async () => {
+test('the watch limit rejects only the new watch', async () => {
   const { group } = await openNodes({ limits: { deadlineMs: 60_000, pollsPerClientMax: 1 } })
   await using _ = group
   using client = new GrpcClient(group.url(1))
   const watch = client.open('Watch/Watch').send({ create_request: { key } })
-
   await watch.next()
+
   const { created, canceled, cancel_reason } = await watch.send({ create_request: { key } }).next()
   equal([created, canceled], [true, true])
   match(cancel_reason, 'too many requests')
@@ -336,7 +339,7 @@ test('the limit for watches rejects only the new watch', async () => {
   is((await watch.next()).events.length, 1)
 })
 
-test('all nodes name one leader. Without a majority, a node names none, and does not let callers wait for one', async ({
+test('all nodes report the same leader, and a node without a majority reports none and fails fast', async ({
   group,
 }) => {
   const findLeader = async (nodeid: number): Promise<number | undefined> => {
@@ -344,6 +347,7 @@ test('all nodes name one leader. Without a majority, a node names none, and does
     return (await client.ask('Maintenance/Status')).leader
   }
   equal(await Promise.all([1, 2, 3].map(findLeader)), [1, 1, 1])
+
   group.network.partition([[1], [2, 3]])
   const { replica } = group.node(1)
   await waitUntil(() => replica.status.obstacle !== null)
@@ -365,7 +369,7 @@ test('all nodes name one leader. Without a majority, a node names none, and does
   equal(await Promise.all(statuses), [503, 503, 503, 200, 200])
 })
 
-test('a client can send more large requests at once than the memory for calls holds', async ({ client }) => {
+test('a client can send more concurrent large requests than fit in the call memory', async ({ client }) => {
   const request = { key, value: Buffer.alloc(1_000_000), ignore_value: true }
 
   const responses = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
@@ -377,7 +381,7 @@ test('a connection that only asks for the members stays open', async ({ client }
   for (let count = 0; count < 150; count++) is((await client.ask('Cluster/MemberList')).members.length, 3)
 })
 
-test('a connection without an identity is closed, even if its client does not close its own half', async () => {
+test('an unauthenticated connection is closed, even if its client leaves it half-open', async () => {
   const { group } = await openNodes({ unreadMs: 200 })
   await using _ = group
   const socket = connect({ port: Number(new URL(group.url(1)).port), host: '127.0.0.1', allowHalfOpen: true })
@@ -411,13 +415,13 @@ test('a large command waits for the one before it, but not beyond its deadline',
       .catch(({ code }) => code)
   }
 
-  const many = Array.from({ length: 1_000 }, (_, place) => oneKey(`${place}`))
+  const many = Array.from({ length: 1_000 }, (_, index) => oneKey(`${index}`))
   const codes = await Promise.all([[withPrefix('a')], [withPrefix('b')], many, [oneKey('a')]].map(run))
 
   equal(codes.slice(1), ['Overloaded', 'Overloaded', 'submitted'])
 })
 
-test('streams end when their node loses its majority, or shuts down', async () => {
+test('streams fail when their node loses the majority or shuts down', async () => {
   const { group } = await openNodes({ limits: { deadlineMs: 3_000 } })
   await using _ = group
   const clients = [

@@ -1,4 +1,4 @@
-// A bare client of gRPC, with which tests can also misbehave.
+// A minimal gRPC client, which also lets tests misbehave.
 
 import {
   type ClientHttp2Session,
@@ -23,8 +23,8 @@ export class Call {
     const [service = '', method = ''] = name.split('/')
     const definition = readEtcdProtocol().lookupService(service)
     this.#method = definition.methods[method] as Method
-    const path = `/${definition.fullName.slice(1)}/${method}`
 
+    const path = `/${definition.fullName.slice(1)}/${method}`
     this.stream = session.request({
       ':method': 'POST',
       ':path': path,
@@ -32,25 +32,26 @@ export class Call {
       ...metadata,
     })
 
-    const noteStatus = (headers: OutgoingHttpHeaders): void => {
+    const recordStatus = (headers: OutgoingHttpHeaders): void => {
       if ('grpc-status' in headers) this.#error = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
     }
-    this.stream.on('response', noteStatus).on('trailers', noteStatus)
+    this.stream.on('response', recordStatus).on('trailers', recordStatus)
     this.#chunks = this.stream.on('error', () => {})[Symbol.asyncIterator]()
   }
 
-  /** @param request its bytes are Buffers, or text in base64 */
+  /** @param request its byte fields are Buffers or base64 strings */
   send(request: object): this {
     const type = this.#method.resolvedRequestType as Type
     const bytes = type.encode(type.fromObject(request)).finish()
-    const head = Buffer.alloc(5)
-    head.writeUInt32BE(bytes.length, 1)
-    this.stream.write(Buffer.concat([head, bytes]))
+    const header = Buffer.alloc(5)
+    header.writeUInt32BE(bytes.length, 1)
+
+    this.stream.write(Buffer.concat([header, bytes]))
     if (!this.#method.requestStream) this.stream.end()
     return this
   }
 
-  /** Returns the next answer, or `{ error }` at the end. The client reads nothing between two calls. */
+  /** Returns the next response, or `{ error }` once the stream is closed. Nothing is read between calls. */
   async next(): Promise<Message> {
     if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1)))) {
       return { error: this.#error }
@@ -63,7 +64,7 @@ export class Call {
     return type.toObject(message, { longs: Number })
   }
 
-  /** Reads until it has this many bytes. Returns false if the call ends first. */
+  /** Reads until `wanted` bytes are buffered. Returns false if the stream closes first. */
   async #fill(wanted: number): Promise<boolean> {
     const chunks = [this.#bytes]
 

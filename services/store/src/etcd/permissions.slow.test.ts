@@ -1,5 +1,4 @@
-// A sweep over all methods of the protocol, through gRPC and the gateway. A new method without a case fails
-// it.
+// Checks the permissions of every etcd method, over gRPC and the gateway. A method without a case fails.
 
 import protobuf from 'protobufjs'
 import { suite } from 'uvu'
@@ -66,6 +65,7 @@ test.before(async (context) => {
   await group.createToken('reader', { role: 'reader', token: 'reader' })
   await group.createToken('fencer', { role: 'fencer', token: 'fencer' })
   await group.createToken('old', { role: 'operator', token: 'old', expiresAtMs: 1 })
+
   using client = new GrpcClient(group.url(1), { token: 'root' })
   await client.ask('Lease/LeaseGrant', { ID: 7, TTL: 600 })
   await client.ask('KV/Put', { key, value: base64('hidden'), lease: 7 })
@@ -73,7 +73,7 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-/** Returns the first answer of each interface, as text. */
+/** Returns the first response from gRPC and from the gateway, as strings. */
 async function askBoth(
   url: string,
   token: string | null,
@@ -84,9 +84,11 @@ async function askBoth(
   const [path] = findPaths(...(method.split('/') as [string, string]))
   const headers = token === null ? {} : { authorization: token }
   const { body } = await fetch(url + path, { method: 'POST', headers, body: JSON.stringify(request) })
+
   const reader = (body as ReadableStream<Uint8Array>).getReader()
   const { value = [] } = await reader.read()
   await reader.cancel()
+
   return [JSON.stringify(await client.ask(method, request)), Buffer.from(value).toString()]
 }
 
@@ -94,7 +96,7 @@ test('each method has a case', () => {
   const packages = readEtcdProtocol().nestedArray as protobuf.Namespace[]
   const services = packages
     .flatMap(({ nestedArray }) => nestedArray)
-    .filter((each) => each instanceof protobuf.Service)
+    .filter((nested) => nested instanceof protobuf.Service)
 
   const methods = services.flatMap(({ name, methods }) =>
     Object.keys(methods).map((method) => `${name}/${method}`),
@@ -103,7 +105,7 @@ test('each method has a case', () => {
   equal(methods.sort(), Object.keys(cases).sort())
 })
 
-test('foreign keys and leases stay hidden and unchanged, and nobody gets in without a valid token', async ({
+test("other clients' keys and leases stay hidden and unchanged, and access requires a valid token", async ({
   group,
 }) => {
   const before = await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]])
@@ -131,11 +133,12 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
   equal(await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]]), before)
 })
 
-test('a reader changes nothing', async ({ group }) => {
-  const changing =
+test('a reader cannot change anything', async ({ group }) => {
+  const writeMethods =
     /Put|Delete|Compact|Grant|Revoke|KeepAlive|Alarm|Hash|Snapshot|Lock|Campaign|Proclaim|Resign/
+
   for (const [method, [[request = {}]]] of Object.entries(cases).filter(([method]) =>
-    changing.test(method),
+    writeMethods.test(method),
   )) {
     for (const response of await askBoth(group.url(1), 'reader', method, request)) {
       match(response, 'denied', `${method}: ${response}`)
@@ -143,7 +146,7 @@ test('a reader changes nothing', async ({ group }) => {
   }
 })
 
-test('a revocation ends a watch', async ({ group }) => {
+test('revoking a token closes its watch', async ({ group }) => {
   using client = new GrpcClient(group.url(2), { token: 'ann' })
 
   const watch = client.open('Watch/Watch').send({ create_request: { key: own } })

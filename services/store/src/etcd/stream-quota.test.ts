@@ -1,4 +1,4 @@
-// The store has streams in every protocol of the server, so it can show that they share one quota (C6.2).
+// The store offers streams over every protocol, which makes it the place to test their shared quota (C6.2).
 
 import { RawSocket } from '@quorate/test-support/raw-socket'
 import { test } from 'uvu'
@@ -6,7 +6,7 @@ import { equal } from 'uvu/assert'
 import { openNodes } from '../server/three-nodes.test-support.ts'
 import { GrpcClient } from './client.test-support.ts'
 
-test('the streams of all protocols count in one quota', async () => {
+test('streams over all protocols share one quota', async () => {
   await using group = (await openNodes({ limits: { deadlineMs: 60_000, streamsPerClientMax: 4 } })).group
   const url = group.url(1)
   using socket = await RawSocket.open(url)

@@ -13,7 +13,7 @@ import type { PutInput } from './single-keys.ts'
 import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
 import { type Comparison, singleStep, type TransactionStep } from './transactions.ts'
 
-const test = suite('the machine of the store')
+const test = suite('store state machine')
 
 const ann: Caller = { name: 'ann', hasShare: true }
 const bob: Caller = { name: 'bob', hasShare: true }
@@ -56,16 +56,16 @@ class Stage extends MachineStage<typeof store> {
     })
   }
 
-  /** Puts a key with a lease of its own. */
+  /** Puts a key with a dedicated lease. */
   lease(key: string, id: bigint, ttlMs: number): void {
     this.submit.grant({ id, ttlMs, caller: ann })
     this.run({ type: 'put', key, value: Buffer.from('x'), lease: id })
   }
 }
 
-function codeOf(act: () => unknown): string {
+function tryCommand(command: () => unknown): string {
   try {
-    act()
+    command()
     return 'done'
   } catch (error) {
     if (error instanceof Rejection) return error.code
@@ -81,7 +81,7 @@ test('a revision is never used twice, not even after a delete', () => {
 
   equal(stage.put('a'), { revision: revision + 2, created: true })
   is(
-    codeOf(() => stage.put('a', { condition: revision })),
+    tryCommand(() => stage.put('a', { condition: revision })),
     'revision-mismatch',
   )
 })
@@ -106,7 +106,7 @@ test('the error for an existing key says how long the key will exist, but not ho
   }
 })
 
-test('a missing key has the numbers 0, but no comparison of its value holds', () => {
+test("a missing key's numeric fields compare as 0, and every comparison of its value fails", () => {
   const { submit } = new Stage()
 
   const holds = (comparison: Omit<Comparison, 'range'>): boolean => {
@@ -122,9 +122,9 @@ test('a missing key has the numbers 0, but no comparison of its value holds', ()
 
 test('a lease deletes its keys in one revision, exactly when it expires', () => {
   const stage = new Stage()
-
   stage.lease('a', 1n, 90_000)
   stage.run({ type: 'put', key: 'b', value: Buffer.from('x'), lease: 1n })
+
   stage.advance(50_000)
   stage.submit.keepAlive({ id: 1n, caller: ann })
   const { revision } = stage.state
@@ -136,10 +136,10 @@ test('a lease deletes its keys in one revision, exactly when it expires', () => 
   is([...readHistory(stage.state, 'a')][0]?.by, null)
 })
 
-test('the lifetime of a key ends with the put or deletion that replaces it', () => {
+test('overwriting or deleting a key cancels its TTL', () => {
   const stage = new Stage()
-
   for (const key of ['put', 'deleted', 'renewed']) stage.put(key, { ttlMs: 1_000 })
+
   stage.put('put')
   stage.submit.delete({ key: 'deleted', condition: 'any', caller: ann })
   stage.submit.renew({ key: 'renewed', condition: 'any', ttlMs: 3_000, caller: ann })
@@ -152,20 +152,20 @@ test('the lifetime of a key ends with the put or deletion that replaces it', () 
   equal(stage.keys, ['put'])
 })
 
-test('a renewal of a key can shorten its TTL', () => {
+test('renewing a key can shorten its TTL', () => {
   const stage = new Stage()
-
   stage.put('a', { ttlMs: 60_000 })
+
   stage.submit.renew({ key: 'a', condition: 'any', ttlMs: 1_000, caller: ann })
   stage.advance(1_000)
 
   equal(stage.keys, [])
 })
 
-test('a lease survives 8 s without a majority, but gets no whole new TTL', () => {
+test('a lease survives 8 s without a majority, but its TTL is not reset', () => {
   const stage = new Stage()
-
   stage.lease('a', 1n, 5_000)
+
   stage.advance(3_500)
   stage.loseQuorum(8_000)
   stage.setMembers([1, 2])
@@ -176,9 +176,8 @@ test('a lease survives 8 s without a majority, but gets no whole new TTL', () =>
   equal(stage.keys, [])
 })
 
-test('with a stall of 2.5 s every 10 s, a key of 15 s expires after about 20 s', () => {
+test('with a 2.5 s stall every 10 s, a key with a 15 s TTL expires after about 20 s', () => {
   const stage = new Stage()
-
   stage.put('a', { ttlMs: 15_000 })
 
   for (const healthyMs of [7_000, 7_500]) {
@@ -193,10 +192,10 @@ test('with a stall of 2.5 s every 10 s, a key of 15 s expires after about 20 s',
   equal(stage.keys, [])
 })
 
-test('a node that keeps restarting keeps no lease alive', () => {
+test('a node that keeps restarting does not keep a lease alive', () => {
   const stage = new Stage()
-
   stage.lease('a', 1n, 5_000)
+
   for (let count = 0; count < 10; count++) {
     stage.setMembers(count % 2 === 0 ? [1, 2] : [1], 'left')
     stage.advance(500)
@@ -207,8 +206,8 @@ test('a node that keeps restarting keeps no lease alive', () => {
 
 test('if very many leases expire at the same moment, several log entries remove them', () => {
   const stage = new Stage()
-
   for (let key = 0; key < 600; key++) stage.put(`${key}`, { ttlMs: 1_000 })
+
   stage.tick()
   is(stage.keys.length, 100)
 
@@ -233,9 +232,8 @@ test('expired leases with many keys are spread over several log entries', () => 
   equal([stage.keys.length, stage.state.leases.size], [0, 0])
 })
 
-test('only its owner and an operator without restrictions can use a lease', () => {
+test('a lease can be used only by its owner or an unrestricted operator', () => {
   const stage = new Stage()
-
   stage.lease('a', 1n, 5_000)
 
   const uses = [
@@ -245,71 +243,71 @@ test('only its owner and an operator without restrictions can use a lease', () =
   ]
 
   for (const use of uses) {
-    equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
+    equal([tryCommand(() => use(bob)), tryCommand(() => use(root))], ['lease-not-found', 'done'])
   }
 })
 
-test('a full store refuses puts and leases, but deletes. A compaction then makes room', () => {
+test('a full store rejects puts and leases but allows deletes, and a compaction then makes room', () => {
   const stage = new Stage({ bytesMax: 10_000 })
 
   stage.put('large', { value: new Uint8Array(10_000) })
   is(
-    codeOf(() => stage.put('a')),
+    tryCommand(() => stage.put('a')),
     'full',
   )
   is(
-    codeOf(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })),
+    tryCommand(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })),
     'full',
   )
 
   stage.run({ type: 'delete', range: withPrefix('') })
   is(
-    codeOf(() => stage.put('a')),
+    tryCommand(() => stage.put('a')),
     'full',
   )
 
   stage.submit.compact({ revision: stage.state.revision })
   stage.advance(1_000)
   is(
-    codeOf(() => stage.put('a')),
+    tryCommand(() => stage.put('a')),
     'done',
   )
 })
 
-test('a client can use only its share, to which its old values count', () => {
+test('a client can use only its share, which includes its old values', () => {
   const stage = new Stage({ bytesPerClientMax: 10_000 })
 
   for (const caller of [ann, ann, root, root]) stage.put('a', { value: new Uint8Array(5_000), caller })
 
   equal(
-    [ann, bob, root].map((caller) => codeOf(() => stage.put('b', { caller }))),
+    [ann, bob, root].map((caller) => tryCommand(() => stage.put('b', { caller }))),
     ['full', 'done', 'done'],
   )
 })
 
-test('a request or a lease with too many keys is refused, and changes nothing', () => {
+test('a request or a lease with too many keys is rejected and changes nothing', () => {
   const stage = new Stage({ keysPerRequestMax: 2 })
-
   stage.lease('a', 1n, 5_000)
   const attach = (key: string) =>
-    codeOf(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
+    tryCommand(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
+
   equal([attach('b'), attach('c'), attach('a')], ['done', 'too-large', 'done'])
 
   stage.put('c')
   is(
-    codeOf(() => stage.run({ type: 'delete', range: withPrefix('') })),
+    tryCommand(() => stage.run({ type: 'delete', range: withPrefix('') })),
     'too-large',
   )
 
   const comparisons = [{ range: withPrefix(''), field: 'version', is: '>', than: 0 }] as const
   is(
-    codeOf(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })),
+    tryCommand(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })),
     'too-large',
   )
   equal(stage.keys, ['a', 'b', 'c'])
 })
 
-test('old revisions are compacted by their age, but a key keeps the value that it had at that time', () => {
+test('old revisions are compacted by age, but a key keeps the value that it had at the cutoff', () => {
   const stage = new Stage({ keepHistoryMs: 100_000 })
   const versions = (): number[] => [...readHistory(stage.state, 'a')].map(({ version }) => version)
 
@@ -327,11 +325,11 @@ test('old revisions are compacted by their age, but a key keeps the value that i
   equal([versions(), stage.state.changes.size, stage.state.isAging], [[4], 1, false])
 })
 
-test('a compaction keeps the deletions of its own revision, at which a watch may begin', () => {
+test('a compaction keeps the deletions at its own revision, where a watch may start', () => {
   const stage = new Stage()
-
   stage.put('a')
   stage.submit.delete({ key: 'a', condition: 'any', caller: ann })
+
   stage.submit.compact({ revision: 3 })
   stage.advance(5_000)
 
@@ -347,8 +345,8 @@ test('a compaction of many changes is spread over several log entries', () => {
     { length: 1_500 },
     () => ({ type: 'put', key: 'a', value: Buffer.from('x'), lease: null }) as const,
   )
-
   stage.submit.transact({ comparisons: [], success: puts, failure: [], caller: ann })
+
   stage.submit.compact({ revision: 2 })
   stage.tick()
   is(stage.state.changes.size, 501)
@@ -361,26 +359,26 @@ test('only bytes are stored, even if a command bypasses the interfaces', () => {
   const stage = new Stage()
 
   is(
-    codeOf(() => stage.put('a', { value: 'text' as never })),
+    tryCommand(() => stage.put('a', { value: 'text' as never })),
     'bad-request',
   )
   for (const key of ['', 'x'.repeat(1_001)]) {
     is(
-      codeOf(() => stage.put(key)),
+      tryCommand(() => stage.put(key)),
       'bad-request',
     )
   }
   is(
-    codeOf(() => stage.put('a', { ttlMs: Number.NaN })),
+    tryCommand(() => stage.put('a', { ttlMs: Number.NaN })),
     'bad-request',
   )
   equal([stage.keys, stage.state.bytes], [[], 0])
 })
 
-test('an import keeps revisions, versions and leases, and compacts all before it', () => {
+test('an import keeps revisions, versions and leases, and compacts everything before it', () => {
   const stage = new Stage()
-
   stage.put('own')
+
   const revision = stage.import(['a', 'b'], 300, -7n)
   ok(revision > 310)
   equal([stage.state.compacted, stage.state.intact], [revision, revision])
@@ -394,9 +392,8 @@ test('an import keeps revisions, versions and leases, and compacts all before it
   equal(stage.keys, ['c', 'own'])
 })
 
-test('an import takes over no key and no lease, and no key may be newer than its source', () => {
+test('an import cannot overwrite a key or a lease, and no key may be newer than its source', () => {
   const stage = new Stage()
-
   stage.lease('own', 7n, 60_000)
 
   const attempts = [
@@ -405,11 +402,11 @@ test('an import takes over no key and no lease, and no key may be newer than its
     () => stage.import(['a'], 310),
   ]
 
-  equal(attempts.map(codeOf), ['revision-mismatch', 'lease-exists', 'bad-request'])
+  equal(attempts.map(tryCommand), ['revision-mismatch', 'lease-exists', 'bad-request'])
   equal([stage.keys, stage.state.revision], [['own'], 2])
 })
 
-test('a sweep drops no imported key that has the revision of a dropped change', () => {
+test('a sweep keeps an imported key that shares its revision with a dropped change', () => {
   const stage = new Stage()
   const sweep = (): void => {
     for (let count = 0; count < 5; count++) stage.tick()
@@ -444,11 +441,10 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
   }
 
   is(state.compacted, state.revision)
-
   return state.revision
 }
 
-test('after a restore, the revision is above all that earlier restores and forces can have used, and has at most 14 digits', () => {
+test('the revision after a restore exceeds any from earlier restores or forces, and has at most 14 digits', () => {
   const timeMs = Date.UTC(2026, 0) + 1_000
 
   for (const revision of [1, 9e13]) {

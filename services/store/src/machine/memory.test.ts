@@ -6,12 +6,13 @@ import { store } from './machine.ts'
 import { oneKey } from './state.ts'
 import { singleStep } from './transactions.ts'
 
-test('while the memory is full, all renewals and deletions work, but no put does', () => {
+test('while the memory is full, renewals and deletions succeed but puts fail', () => {
   const stage = new MachineStage(store)
   const { submit } = stage
   const caller = { name: 'ann', hasShare: true }
   const value = new Uint8Array(1)
   const input = { caller, value, condition: 'any', ttlMs: 60_000 } as const
+
   for (const key of 'abc') submit.put({ ...input, key })
   const { id } = submit.grant({ id: null, ttlMs: 60_000, caller })
   const put = { type: 'put', key: 'd', value, lease: id } as const
@@ -22,6 +23,7 @@ test('while the memory is full, all renewals and deletions work, but no put does
   const isFull = ({ code }: Rejection) => code === 'memory-full'
   throws(() => submit.put({ ...input, key: 'a' }), isFull)
   throws(() => submit.transact({ ...singleStep(put), success: [deletion, put], caller }), isFull)
+
   submit.renew({ ...input, key: 'a', ttlMs: 1e10 })
   submit.keepAlive({ id, caller })
   submit.$settings({ keepHistoryMs: 1e10 })

@@ -28,7 +28,7 @@ function finish<Result>(work: Pausable<Result>): Result {
   }
 }
 
-const show = ({ key, value, createRevision, modRevision, version, lease }: KeyValue): Entry => ({
+const toEntry = ({ key, value, createRevision, modRevision, version, lease }: KeyValue): Entry => ({
   key,
   createRevision,
   modRevision,
@@ -37,11 +37,11 @@ const show = ({ key, value, createRevision, modRevision, version, lease }: KeyVa
   value: value[0] as number,
 })
 
-function showResult(result: OperationResult): unknown {
-  if (result.type === 'transaction') return [result.succeeded, result.results.map(showResult)]
-  if (result.type === 'put') return [result.revision, result.previous && show(result.previous)]
-  if (result.type === 'delete') return [result.revision, result.previous.map(show)]
-  return [result.revision, result.keys.map(show), result.hasMore, result.count]
+function summarizeResult(result: OperationResult): unknown {
+  if (result.type === 'transaction') return [result.succeeded, result.results.map(summarizeResult)]
+  if (result.type === 'put') return [result.revision, result.previous && toEntry(result.previous)]
+  if (result.type === 'delete') return [result.revision, result.previous.map(toEntry)]
+  return [result.revision, result.keys.map(toEntry), result.hasMore, result.count]
 }
 
 const within = (keys: Keys, range: KeyRange): Entry[] =>
@@ -71,58 +71,57 @@ class Model {
     const before = this.past.at(-1) as Keys
     const keys = new Map(before)
     let { revision } = this
-    const perform = (each: TransactionStep): unknown => {
-      if (each.type === 'range') {
+
+    const applyStep = (step: TransactionStep): unknown => {
+      if (step.type === 'range') {
         return [
           revision,
-          ...naiveRange(each.revision === undefined ? keys : (this.past[each.revision] as Keys), each),
+          ...naiveRange(step.revision === undefined ? keys : (this.past[step.revision] as Keys), step),
         ]
       }
 
-      if (each.type === 'transaction') {
-        const holds = each.comparisons.every(({ range, than }) => {
+      if (step.type === 'transaction') {
+        const holds = step.comparisons.every(({ range, than }) => {
           const versions = within(before, range).map(({ version }) => version)
           return (versions.length === 0 ? [0] : versions).every((version) => version < Number(than))
         })
-        return [holds, (holds ? each.success : each.failure).map(perform)]
+        return [holds, (holds ? step.success : step.failure).map(applyStep)]
       }
 
-      if (each.type === 'delete') {
-        const deleted = within(keys, each.range)
+      if (step.type === 'delete') {
+        const deleted = within(keys, step.range)
         for (const { key } of deleted) keys.delete(key)
         if (deleted.length > 0) revision = this.revision + 1
         return [revision, deleted]
       }
 
-      const old = keys.get(each.key)
+      const old = keys.get(step.key)
       revision = this.revision + 1
-
-      keys.set(each.key, {
-        key: each.key,
+      keys.set(step.key, {
+        key: step.key,
         createRevision: old?.createRevision ?? revision,
         modRevision: revision,
-
         version: (old?.version ?? 0) + 1,
-        lease: each.lease as bigint | null,
-        value: each.value[0] as number,
+        lease: step.lease as bigint | null,
+        value: step.value[0] as number,
       })
 
       return [revision, old]
     }
 
-    const result = perform({ type: 'transaction', ...transaction })
+    const result = applyStep({ type: 'transaction', ...transaction })
     if (revision > this.revision) this.past.push(keys)
     return result
   }
 
   revoke(lease: bigint): void {
     const before = this.past.at(-1) as Keys
-    const keys = new Map([...before].filter(([, each]) => each.lease !== lease))
+    const keys = new Map([...before].filter(([, entry]) => entry.lease !== lease))
     if (keys.size < before.size) this.past.push(keys)
   }
 }
 
-class Dice {
+class RandomInputs {
   #seed: number
 
   constructor(seed: number) {
@@ -183,12 +182,13 @@ class Dice {
       }
     }
 
-    const some = <T>(make: () => T, most: number): T[] => Array.from({ length: this.below(most + 1) }, make)
-    const comparisons = some(
+    const randomList = <T>(make: () => T, maxLength: number): T[] =>
+      Array.from({ length: this.below(maxLength + 1) }, make)
+    const comparisons = randomList(
       () => ({ range: this.range(), field: 'version', is: '<', than: this.below(4) }) as const,
       2,
     )
-    return { comparisons, success: some(operation, 3), failure: some(operation, 3) }
+    return { comparisons, success: randomList(operation, 3), failure: randomList(operation, 3) }
   }
 }
 
@@ -197,7 +197,7 @@ function checkAccounts({ changes, keys, deleted, attached, leases, bytes, accoun
   const expected = [
     ...rows.map(([key, value]) => estimateRowBytes(key, value)),
     ...[...leases].map(([, lease]) => estimateLeaseBytes(lease)),
-  ].reduce((sum, each) => sum + each, 0)
+  ].reduce((sum, size) => sum + size, 0)
   equal([bytes, accounts.get('ann')], [expected, expected])
 }
 
@@ -205,21 +205,19 @@ for (const seed of [1, 2, 3]) {
   test(`transactions, past reads and compactions agree with the model (seed ${seed})`, () => {
     const stage = new MachineStage(store)
     const model = new Model()
-    const dice = new Dice(seed)
+    const random = new RandomInputs(seed)
     const grant = (id: bigint) => stage.submit.grant({ id, ttlMs: 1e9, caller })
-
     for (const id of [1n, -2n]) grant(id)
 
     for (let step = 0; step < 400; step++) {
-      const transaction = dice.transaction(stage.state)
+      const transaction = random.transaction(stage.state)
       const outcome = stage.submit.transact({ ...transaction, caller })
-
       const result = finish(readResult(stage.state, transaction, outcome))
       ok(result)
-      equal(showResult({ type: 'transaction', ...result }), model.transact(transaction), `step ${step}`)
+      equal(summarizeResult({ type: 'transaction', ...result }), model.transact(transaction), `step ${step}`)
 
-      if (dice.below(15) === 0) {
-        const id = dice.pick(1n, -2n)
+      if (random.below(15) === 0) {
+        const id = random.pick(1n, -2n)
         stage.submit.revoke({ id, caller })
         model.revoke(id)
         grant(id)
@@ -228,12 +226,13 @@ for (const seed of [1, 2, 3]) {
       const { compacted, revision } = stage.state
       is(revision, model.revision)
 
-      if (dice.below(20) === 0 && compacted < revision) {
-        stage.submit.compact({ revision: revision - dice.below(revision - compacted) })
+      if (random.below(20) === 0 && compacted < revision) {
+        stage.submit.compact({ revision: revision - random.below(revision - compacted) })
       }
 
-      if (dice.below(5) === 0) stage.advance(600)
-      const query = dice.query(stage.state)
+      if (random.below(5) === 0) stage.advance(600)
+
+      const query = random.query(stage.state)
       const { keys, hasMore, count } = finish(
         readRange(
           stage.state,
@@ -242,22 +241,20 @@ for (const seed of [1, 2, 3]) {
           new ReadBudget(stage.state),
         ),
       )
-
       equal(
-        [keys.map(show), hasMore, count],
+        [keys.map(toEntry), hasMore, count],
         naiveRange(model.past[query.revision ?? revision] as Keys, query),
       )
     }
 
     checkAccounts(stage.state)
 
-    // A compaction up to the present leaves one change for each key.
+    // A compaction up to the current revision leaves one change for each key.
     stage.submit.put({ key: 'last', value: new Uint8Array(), condition: 'any', ttlMs: null, caller })
     stage.submit.compact({ revision: stage.state.revision })
     for (let count = 0; count < 3; count++) stage.advance(1_000)
 
     equal([stage.state.changes.size, stage.state.deleted.size], [stage.state.keys.size, 0])
-
     checkAccounts(stage.state)
   })
 }

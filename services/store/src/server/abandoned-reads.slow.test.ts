@@ -1,5 +1,4 @@
-// A node stops a long read when its client has disconnected, or has lost its token, whatever interface it has
-// used.
+// On every interface, a node stops a long read when the client disconnects or its token is revoked.
 
 import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'
@@ -42,7 +41,7 @@ const post =
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
     const sent = request(group.url(1) + path, { method: 'POST', headers, agent: false })
 
-    // Each request of these tests is cut off.
+    // Errors are expected, because every request is cut off.
     sent.on('error', () => {}).end(JSON.stringify(body))
     return () => sent.destroy()
   }
@@ -59,7 +58,7 @@ const range = { request_range: { key: 'YQ==' } }
 const read = { success: [{ request_txn: { success: [range, range] } }] }
 const write = { success: [{ request_put: { key: 'YQ==' } }, range] }
 
-const ways: Readonly<Record<string, Start>> = {
+const readers: Readonly<Record<string, Start>> = {
   'a query': post('/queries/store/list', {}),
   'a query on a WebSocket'(token) {
     const opened = RawSocket.open(group.url(1))
@@ -67,20 +66,22 @@ const ways: Readonly<Record<string, Start>> = {
     return () => void opened.then(({ webSocket }) => webSocket.send('["cancel",1]'))
   },
   'a read through the gateway': post('/v3/kv/txn', read),
-  'the read of a write through the gateway': post('/v3/kv/txn', write),
+  "a write transaction's read through the gateway": post('/v3/kv/txn', write),
   'a read through gRPC': grpc(read),
-  'the read of a write through gRPC': grpc(write),
+  "a write transaction's read through gRPC": grpc(write),
 }
 
-for (const [title, start] of Object.entries(ways)) {
+for (const [title, start] of Object.entries(readers)) {
   for (const cause of ['disconnect', 'revocation']) {
     test(`${title} stops after a ${cause}`, async () => {
       const disconnect = start(await group.createToken('ann', { role: 'client' }))
       await once(work, 'started')
+
       const stopped = once(work, 'stopped')
       if (cause === 'disconnect') disconnect()
       else await group.node(2).service.identities.revoke('ann')
       await stopped
+
       disconnect()
     })
   }

@@ -11,6 +11,7 @@ test('a folder lists its keys and counts its subfolders, page by page and within
   const success = [...keys, '\xff/x'].map((key) => ({ type: 'put', key, value, lease: null }) as const)
   const caller = { name: 'ann', hasShare: false }
   await group.node(1).replica.submit.transact({ comparisons: [], success, failure: [], caller })
+
   const list = async (input: object, token?: string, cursor?: string): Promise<FolderItem[]> => {
     const response = await group.node(2).app.inject({
       method: 'POST',
@@ -28,6 +29,7 @@ test('a folder lists its keys and counts its subfolders, page by page and within
   equal(await listNames({}), ['app', 'app/ 5', 'app0', 'ä/ 1', '\ufffd/x'])
   equal(await listNames({ prefix: 'app/' }), ['app/', 'app/a/ 2', 'app/b/ 1', 'app/c'])
   equal(await listNames({ text: 'A/' }), ['app/a/1', 'app/a/2'])
+
   const [item] = await list({ prefix: 'app/c' })
   equal(item?.type === 'key' && item.preview, { value: `x${'ä'.repeat(49)}` })
 

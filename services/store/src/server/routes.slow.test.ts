@@ -1,5 +1,4 @@
-// The HTTP interface for clients, with three replicas on the in-memory network. Some tests let the network
-// fail.
+// Tests the HTTP API against three replicas on the in-memory network, which some tests partition.
 
 import { once } from 'node:events'
 import { request } from 'node:http'
@@ -24,12 +23,11 @@ test.before.each(async (context) => {
 
 test.after.each(({ group }) => group.close())
 
-test('a value written on one replica is read on another, with its revision as entity tag', async ({
+test('a value written on one replica is read on another, with its revision as the ETag', async ({
   group,
   visitor,
 }) => {
   const put = await visitor.ask(1, 'PUT /keys/a/b', { value: 'x' })
-
   is(put.status, 201)
 
   const response = await fetch(`${group.url(2)}/keys/a/b`)
@@ -55,11 +53,11 @@ test('a second put returns 200 with a higher revision, and a deleted key returns
   visitor,
 }) => {
   const first = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-
   const second = await visitor.ask(2, 'PUT /keys/a', { value: 'y' })
 
   is(second.status, 200)
   ok((second.body.revision ?? 0) > (first.body.revision ?? 0))
+
   is((await visitor.ask(3, 'DELETE /keys/a')).status, 200)
   is((await visitor.ask(1, 'GET /keys/a')).body.error?.code, 'not-found')
   is((await visitor.ask(1, 'DELETE /keys/a')).status, 404)
@@ -67,6 +65,7 @@ test('a second put returns 200 with a higher revision, and a deleted key returns
 
 test('the keys with a prefix are listed in order', async ({ visitor }) => {
   for (const key of ['b/2', 'a/1', 'b/1']) await visitor.ask(1, `PUT /keys/${key}`, { value: key })
+
   const { body } = await visitor.ask(2, 'POST /queries/store/list', asJson({ prefix: 'b/' }))
 
   equal(
@@ -75,8 +74,9 @@ test('the keys with a prefix are listed in order', async ({ visitor }) => {
   )
 })
 
-test('a page ends at its limit, or when it is large', async ({ visitor }) => {
+test('a page is bounded by its limit and by its size', async ({ visitor }) => {
   for (let key = 0; key < 10; key++) await visitor.ask(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
+
   const sizes = []
   for (const input of [{ limit: 3 }, {}, { prefix: '1', limit: 1 }]) {
     const { result } = (await visitor.ask(1, 'POST /queries/store/list', asJson(input))).body
@@ -106,10 +106,10 @@ test('HEAD and GET send the same Content-Length, or both send none', async ({ gr
   }
 })
 
-test('a put or delete with an old revision is refused with 412 and changes nothing', async ({ visitor }) => {
+test('a put or delete with an old revision is rejected with 412 and changes nothing', async ({ visitor }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-
   await visitor.ask(2, 'PUT /keys/a', { value: 'y', headers: ifRevision(body.revision) })
+
   const late = await visitor.ask(3, 'PUT /keys/a', { value: 'z', headers: ifRevision(body.revision) })
 
   is(late.status, 412)
@@ -118,18 +118,17 @@ test('a put or delete with an old revision is refused with 412 and changes nothi
   is((await visitor.ask(1, 'GET /keys/a')).body.value, 'y')
 })
 
-test('If-Match accepts a weak entity tag, because proxies that compress answers make tags weak', async ({
+test('If-Match accepts a weak ETag, because proxies that compress responses weaken ETags', async ({
   visitor,
 }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-
   const headers = { 'if-match': `W/"${body.revision}"` }
 
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
 })
 
-test('HEAD is answered like GET, without the body', async ({ group, visitor }) => {
+test('HEAD behaves like GET, without the body', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
 
   for (const [path, status] of [
@@ -143,28 +142,28 @@ test('HEAD is answered like GET, without the body', async ({ group, visitor }) =
     equal([response.status, await response.text()], [status, ''], path)
   }
 
-  const refused = await fetch(`${group.url(1)}/watches/admin/status`, { method: 'PUT' })
-
-  equal([refused.status, refused.headers.get('allow')], [405, 'POST, GET, HEAD'])
+  const rejected = await fetch(`${group.url(1)}/watches/admin/status`, { method: 'PUT' })
+  equal([rejected.status, rejected.headers.get('allow')], [405, 'POST, GET, HEAD'])
 })
 
-test('requests from foreign web pages are refused, but /healthz accepts any host name', async ({
-  group,
-  visitor,
-}) => {
+test('cross-origin requests are denied, but /healthz accepts any host name', async ({ group, visitor }) => {
   const { port } = new URL(group.url(1))
 
-  const status = async (method: string, path: string, headers: Record<string, string>): Promise<number> => {
-    const asked = request({ port, method, path, headers }).end(method === 'PUT' ? 'x' : undefined)
-    const [response] = await once(asked, 'response')
+  const fetchStatus = async (
+    method: string,
+    path: string,
+    headers: Record<string, string>,
+  ): Promise<number> => {
+    const sent = request({ port, method, path, headers }).end(method === 'PUT' ? 'x' : undefined)
+    const [response] = await once(sent, 'response')
     response.resume()
     return response.statusCode
   }
 
-  is(await status('PUT', '/keys/a', { host: 'evil.example' }), 403)
-  is(await status('PUT', '/keys/a', { origin: 'https://evil.example' }), 403)
-  is(await status('GET', '/keys/a', { 'sec-fetch-site': 'cross-site' }), 403)
-  is(await status('GET', '/healthz', { host: 'node1.example' }), 200)
+  is(await fetchStatus('PUT', '/keys/a', { host: 'evil.example' }), 403)
+  is(await fetchStatus('PUT', '/keys/a', { origin: 'https://evil.example' }), 403)
+  is(await fetchStatus('GET', '/keys/a', { 'sec-fetch-site': 'cross-site' }), 403)
+  is(await fetchStatus('GET', '/healthz', { host: 'node1.example' }), 200)
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
@@ -178,9 +177,9 @@ test('only one of several clients can create a key', async ({ visitor }) => {
 
 test('a lease expires unless it is renewed', async ({ visitor }) => {
   const watched = visitor.watch(3, 'short')
-
   await watched.next()
   await visitor.ask(1, 'PUT /keys/kept?ttlMs=60000', { value: 'x' })
+
   const expiry = async (request: string): Promise<number> => {
     const { status, body } = await visitor.ask(2, request)
     is(status, 200)
@@ -198,13 +197,14 @@ test('a lease expires unless it is renewed', async ({ visitor }) => {
 
 test('a key without a lease cannot be renewed', async ({ visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+
   const { status, body } = await visitor.ask(1, 'PATCH /keys/a?ttlMs=1000')
 
   is(status, 409)
   is(body.error?.code, 'no-lease')
 })
 
-test('an invalid request is refused, and the error says what is wrong', async ({ visitor }) => {
+test('an invalid request is rejected, and the error says what is wrong', async ({ visitor }) => {
   const cases: readonly (readonly [number, RegExp, string, object?])[] = [
     [404, /There is no GET \/nothing/, 'GET /nothing'],
     [405, /does not accept POST, only GET/, 'POST /keys/a'],
@@ -228,8 +228,8 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /unknown parameter revision$/, 'DELETE /keys/a?revision=1'],
   ]
 
-  for (const [status, message, request, question] of cases) {
-    const response = await visitor.ask(1, request, question)
+  for (const [status, message, request, options] of cases) {
+    const response = await visitor.ask(1, request, options)
     is(response.status, status, request)
     match(response.body.error?.message ?? '', message)
   }
@@ -237,17 +237,18 @@ test('an invalid request is refused, and the error says what is wrong', async ({
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
-test('all places accept the same keys', async ({ visitor }) => {
+test('all endpoints accept the same keys', async ({ visitor }) => {
   const keys = {
     valid: ['.', '..', '-', 'a//b', '\0', 'é'.repeat(500)],
     invalid: ['', `${'é'.repeat(500)}x`, 'a\ud800'],
   }
+
   for (const key of [...keys.valid, ...keys.invalid]) {
     const isValid = keys.valid.includes(key)
 
     // A URL cannot express half of a surrogate pair. These are the bytes that a naive encoder would send.
     const path = `/keys/${key === 'a\ud800' ? 'a%ED%A0%80' : `-?name=${encodeURIComponent(key)}`}`
-    const places: [request: string, input?: object][] = [
+    const requests: [request: string, input?: object][] = [
       [`PUT ${path}`],
       [`GET ${path}`],
       [`DELETE ${path}`],
@@ -255,10 +256,10 @@ test('all places accept the same keys', async ({ visitor }) => {
       ['POST /queries/store/history', { key }],
       ['POST /commands/store/deletePrefix', { prefix: key }],
     ]
+    if (key !== '') requests.push(['POST /queries/store/list', { prefix: key }])
+    if (key !== '' && !isValid) requests.push(['POST /watches/store/changes', { prefix: key }])
 
-    if (key !== '') places.push(['POST /queries/store/list', { prefix: key }])
-    if (key !== '' && !isValid) places.push(['POST /watches/store/changes', { prefix: key }])
-    for (const [request, input] of places) {
+    for (const [request, input] of requests) {
       const { status } = await visitor.ask(1, request, input && asJson(input))
       is(status < 300 ? 'accepted' : status, isValid ? 'accepted' : 400, `${request} ${JSON.stringify(key)}`)
     }
@@ -271,7 +272,7 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
   const putAll = async (content: object): Promise<number> =>
     (await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
 
-  const contentOf = (bytes: number) => ({
+  const keyWithLength = (bytes: number) => ({
     key: '?',
     keyBase64: Buffer.alloc(bytes, 0xff).toString('base64'),
     value: '',
@@ -282,14 +283,14 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
     [1_001, 400],
     [1_000, 200],
   ] as const) {
-    is(await putAll(contentOf(bytes)), status)
+    is(await putAll(keyWithLength(bytes)), status)
   }
 
   const [listed] = (await visitor.ask(1, 'POST /queries/store/list')).body.result?.items ?? []
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
-test('a list of keys is checked only up to its first invalid one', async ({ visitor }) => {
+test('validation of a list of keys stops at the first invalid key', async ({ visitor }) => {
   const keys = Array.from({ length: 1_000 }, () => 0)
 
   const { body } = await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
@@ -297,7 +298,10 @@ test('a list of keys is checked only up to its first invalid one', async ({ visi
   match(`${body.error?.message}`, /valid: keys\.0: [^;]*$/)
 })
 
-test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {
+test('a value can be up to 1.5 MiB, and is returned in base64 unless it is UTF-8', async ({
+  group,
+  visitor,
+}) => {
   for (const value of ['', 'é'.repeat(786_432)]) {
     is((await visitor.ask(1, 'PUT /keys/a', { value })).status < 300, true)
     is((await visitor.ask(1, 'GET /keys/a')).body.value, value)
@@ -311,6 +315,7 @@ test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', asyn
 test('a node without a majority returns its last state only on request', async ({ group, visitor }) => {
   await visitor.ask(1, 'PUT /keys/a', { value: 'old' })
   await visitor.ask(1, 'GET /keys/a')
+
   group.network.partition([[1], [2, 3]])
   await visitor.untilUnhealthy(1)
   await visitor.untilHealthy([2, 3])
@@ -325,21 +330,25 @@ test('a node without a majority returns its last state only on request', async (
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
   const options = { ...patient, insecure: false }
   const group = await DevGroup.open(storeService, options)
-
   for (const role of ['reader', 'client'] as const) {
     await group.createToken(`the-${role}`, { role, token: role })
   }
 
-  const statusOf = async (method: string, token: string): Promise<number> => {
+  const fetchStatus = async (method: string, token: string): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await fetch(`${group.url(1)}/keys/a`, { method, headers })).status
   }
+
   for (const [method, reader, client] of [
     ['PUT', 403, 201],
     ['GET', 200, 200],
     ['DELETE', 403, 200],
   ] as const) {
-    equal([await statusOf(method, 'reader'), await statusOf(method, 'client')], [reader, client], method)
+    equal(
+      [await fetchStatus(method, 'reader'), await fetchStatus(method, 'client')],
+      [reader, client],
+      method,
+    )
   }
 
   const logged = [...group.node(1).replica.history.entries()]
@@ -365,11 +374,11 @@ test('a request changes nothing if its client disconnects before sending all of 
     start: (controller) => controller.enqueue(new TextEncoder().encode('half')),
   })
   const options = { method: 'PUT', body, duplex: 'half', signal: client.signal } as const
-  const asked = fetch(`${group.url(1)}/keys/a`, options).catch((error: Error) => error.name)
+  const sent = fetch(`${group.url(1)}/keys/a`, options).catch((error: Error) => error.name)
 
   setTimeout(() => client.abort(), 50)
 
-  is(await asked, 'AbortError')
+  is(await sent, 'AbortError')
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 

@@ -1,11 +1,11 @@
-// Three nodes of the store in this process, and a client that visits them.
+// Runs the store on three in-process nodes, with an HTTP client for them.
 
 import { DevGroup, type DevOptions } from '@quorate/server'
 import { Visitor } from '@quorate/test-support/store-visitor'
 import type { store } from '../machine/machine.ts'
 import { storeService } from './service.ts'
 
-/** Long time limits, so that no request fails because the host is slow. */
+/** Long timeouts, so that no request fails because the host is slow. */
 export const patient = { log: null, limits: { deadlineMs: 60_000 }, unreadMs: 300_000 }
 
 export interface Context {

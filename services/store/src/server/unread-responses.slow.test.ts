@@ -1,4 +1,4 @@
-// Clients that do not read their answers must not affect others.
+// Clients that do not read their responses must not affect other clients.
 
 import { once } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
@@ -18,7 +18,7 @@ interface Context {
   requests: Requests
 }
 
-const test = suite<Context>('unread answers')
+const test = suite<Context>('unread responses')
 
 const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unknown> =>
   submit.put({
@@ -29,7 +29,7 @@ const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unkn
     caller: { name: 'ann', hasShare: false },
   })
 
-/** Opens a node that holds more data than the buffers of a connection can take. */
+/** Opens a node that holds more data than fits in a connection's buffers. */
 async function open(): Promise<Context> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const history = { entriesMax: 1 }
@@ -42,8 +42,9 @@ async function open(): Promise<Context> {
     insecure: true,
   })
 
-  const keys = Array.from({ length: 300 }, (_, place) => `key/${place}`)
+  const keys = Array.from({ length: 300 }, (_, index) => `key/${index}`)
   for (const key of keys) await put(node.replica, key, key.padEnd(60_000, '.'))
+
   const { port } = new URL(await node.listen(0))
   return { node, requests: new Requests(node.app.server, Number(port)) }
 }
@@ -72,11 +73,13 @@ class Requests {
   /** Starts a watch, and does not read its stream. */
   async watch(prefix: string): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
     const client = connect(this.#port, '127.0.0.1').on('error', () => {})
-    const asked = once(this.#server, 'request')
+    const received = once(this.#server, 'request')
+
     const body = JSON.stringify({ prefix })
     const headers = `host: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
     client.write(`POST /watches/store/changes HTTP/1.1\r\n${headers}\r\n\r\n${body}`)
-    const [, response] = await asked
+
+    const [, response] = await received
     return { client, response }
   }
 }
@@ -85,7 +88,7 @@ async function untilStuck({ response }: { readonly response: ServerResponse }): 
   await waitUntil(() => response.writableNeedDrain)
 }
 
-test('a client that does not read its answer is disconnected, but a client that waits for events is not', async ({
+test('a client that does not read its response is disconnected, but an idle watcher is not', async ({
   requests,
 }) => {
   // With a short `unreadMs` from the start, a slow host would close a connection before it has read the
@@ -96,22 +99,22 @@ test('a client that does not read its answer is disconnected, but a client that 
     return socket.setTimeout(100)
   }
 
-  const waits = await watch('none')
-  await once(waits, 'timeout')
+  const idle = await watch('none')
+  await once(idle, 'timeout')
   await once(await watch(''), 'close')
 
-  is(waits.destroyed, false)
+  is(idle.destroyed, false)
 
-  waits.destroy()
+  idle.destroy()
 })
 
 test('a stream that is not read keeps no old state in memory', async ({ node: { replica }, requests }) => {
   await untilStuck(await requests.watch(''))
-  await untilForgotten(replica)
+  await untilOldStateCollected(replica)
 })
 
 /** Changes the state, and waits until the old one is no longer in memory. */
-async function untilForgotten(replica: StoreReplica): Promise<void> {
+async function untilOldStateCollected(replica: StoreReplica): Promise<void> {
   const old = new WeakRef(replica.state.changes)
   await put(replica, 'another', 'x')
   await waitUntil(() => {

@@ -23,7 +23,10 @@ function openStream(url: string, input: object = {}): Promise<Response> {
 }
 
 /** Returns all changes up to a revision of the store. */
-async function changesTo(watched: AsyncIterable<WatchedChange>, revision: number): Promise<WatchedChange[]> {
+async function changesUpTo(
+  watched: AsyncIterable<WatchedChange>,
+  revision: number,
+): Promise<WatchedChange[]> {
   const seen: WatchedChange[] = []
   for await (const change of watched) {
     if (change.change !== 'current') seen.push(change)
@@ -32,7 +35,7 @@ async function changesTo(watched: AsyncIterable<WatchedChange>, revision: number
   return seen
 }
 
-test('a watcher receives the present keys with its prefix, and then their changes', async ({ visitor }) => {
+test('a watcher receives the current keys under its prefix, and then their changes', async ({ visitor }) => {
   await visitor.ask(1, 'PUT /keys/a/1', { value: 'x' })
   const watched = visitor.watch(1, 'a/')
   const first = await watched.next()
@@ -41,13 +44,13 @@ test('a watcher receives the present keys with its prefix, and then their change
   await visitor.ask(2, 'PUT /keys/b/1', { value: 'not below' })
   await visitor.ask(2, 'PUT /keys/a/2', { value: 'y' })
   await visitor.ask(2, 'DELETE /keys/a/1')
-  equal(await changesTo(watched, 5), [
+  equal(await changesUpTo(watched, 5), [
     { change: 'put', data: { key: 'a/2', value: 'y', revision: 4 } },
     { change: 'delete', data: { key: 'a/1', revision: 5 } },
   ])
 })
 
-test('the current keys arrive in parts, all from one revision, and a transaction arrives whole', async ({
+test('the current keys arrive in batches from a single revision, and a transaction arrives whole', async ({
   group,
   visitor,
 }) => {
@@ -57,6 +60,7 @@ test('the current keys arrive in parts, all from one revision, and a transaction
   await putAll()
   const { body } = await openStream(group.url(1))
   await putAll()
+
   let text = ''
   for await (const part of body ?? []) {
     text += Buffer.from(part)
@@ -65,12 +69,12 @@ test('the current keys arrive in parts, all from one revision, and a transaction
 
   const values = [...text.matchAll(/^data: (\[.*)/gm)].map(([, json]) => JSON.parse(`${json}`) as KeyChange[])
   const revisions = values.map((changes) =>
-    changes.flatMap((each) => (each.type === 'put' ? each.revision : [])).join(''),
+    changes.flatMap((change) => (change.type === 'put' ? change.revision : [])).join(''),
   )
   equal(revisions.filter(Boolean), [...Array(5).fill('22'), '3'.repeat(10)])
 })
 
-test('a previous value is from the revision before, however often a transaction has changed the key', async ({
+test('a previous value comes from the preceding revision, however often a transaction changed the key', async ({
   group,
 }) => {
   const { replica } = group.node(1)
@@ -84,12 +88,12 @@ test('a previous value is from the revision before, however often a transaction 
   }
 
   const watches = new Watches(group.node(1).service)
-  const news = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
+  const update = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
   watches.close()
 
-  ok(news?.type === 'events')
+  ok(update?.type === 'events')
   equal(
-    news.events.map(({ before }) => before?.modRevision),
+    update.events.map(({ before }) => before?.modRevision),
     [2, undefined, 2],
   )
 })
@@ -104,22 +108,23 @@ test('the headers of a stream keep proxies from buffering it', async ({ group })
 })
 
 test('a slow watcher receives every value, in order', async ({ visitor }) => {
-  const revisions = Array.from({ length: 100 }, (_, place) => place + 2)
+  const revisions = Array.from({ length: 100 }, (_, index) => index + 2)
   const watched = visitor.watch(1, '')
-
   await watched.next()
+
   for (const _ of revisions) await visitor.ask(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
 
   equal(
-    (await changesTo(watched, 101)).map(({ data }) => data.revision),
+    (await changesUpTo(watched, 101)).map(({ data }) => data.revision),
     revisions,
   )
 })
 
-test('a watch continues after any revision that is not compacted', async ({ group, visitor }) => {
+test('a watch can resume after any revision that is not compacted', async ({ group, visitor }) => {
   for (const value of 'abc') await visitor.ask(1, 'PUT /keys/a', { value })
   await group.node(1).replica.submit.compact({ revision: 3 })
-  const ask = async (after: number): Promise<string> => {
+
+  const watchAfter = async (after: number): Promise<string> => {
     const { status, body } = await openStream(group.url(2), { after })
     let text = ''
     for await (const part of body ?? []) {
@@ -130,10 +135,10 @@ test('a watch continues after any revision that is not compacted', async ({ grou
     return `${status} ${[...text.matchAll(/"value":"(.)"/g)].map(([, value]) => value)}`
   }
 
-  equal(await Promise.all([1, 2, 3, 4, 5].map(ask)), ['410 ', '200 b,c', '200 c', '200 ', '400 '])
+  equal(await Promise.all([1, 2, 3, 4, 5].map(watchAfter)), ['410 ', '200 b,c', '200 c', '200 ', '400 '])
 })
 
-test('a watcher receives the changes that its replica has missed during a partition', async ({
+test('a watcher receives the changes that its replica missed during a partition', async ({
   group,
   visitor,
 }) => {
@@ -141,22 +146,20 @@ test('a watcher receives the changes that its replica has missed during a partit
   await visitor.ask(1, 'GET /keys/gone')
   const watched = visitor.watch(1, '')
   await watched.next()
+
   group.network.partition([[1], [2, 3]])
   await visitor.untilHealthy([2, 3])
   await visitor.ask(2, 'DELETE /keys/gone')
   await visitor.ask(2, 'PUT /keys/new', { value: 'y' })
   group.network.heal()
-  const seen = await changesTo(watched, 4)
+  const seen = await changesUpTo(watched, 4)
 
   // A stream does not always report a short loss of the majority.
   const changes = seen.filter(({ change }) => change !== 'no-quorum')
   equal(changes.map(({ change, data }) => `${change} ${data.key}`).sort(), ['delete gone', 'put new'])
 })
 
-test('after `force`, no revision is used again, and each watch must start over', async ({
-  group,
-  visitor,
-}) => {
+test('after `force`, no revision is reused, and every watch must start over', async ({ group, visitor }) => {
   const first = group.node(1).replica
   const second = group.node(2).replica
   const caller = { name: 'ann', hasShare: false }
@@ -170,6 +173,7 @@ test('after `force`, no revision is used again, and each watch must start over',
   group.network.partition([[1], [2, 3]])
   const lost = await put(second)
   for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
+
   await waitUntil(() => first.status.obstacle !== null)
   first.admin.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).revision > lost.revision + 1e9)

@@ -1,4 +1,4 @@
-// When an idle watch wakes, and where it continues.
+// Waking and resuming idle watches.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
@@ -38,22 +38,20 @@ async function transact(...success: TransactionStep[]): Promise<void> {
 function openIdle(prefix: string) {
   const wakes: string[] = []
   const from = watches.state.revision + 1
-
   const watch = watches.open({ ranges: [withPrefix(prefix)], from, wake: () => wakes.push(prefix) })
-
   is(watch.next(), null)
 
   const read = (): unknown => {
-    const news = watch.next()
-    return news?.type === 'events'
-      ? news.events.map(({ key, modRevision }) => `${key} ${modRevision}`)
-      : news?.type
+    const update = watch.next()
+    return update?.type === 'events'
+      ? update.events.map(({ key, modRevision }) => `${key} ${modRevision}`)
+      : update?.type
   }
 
   return { watch, wakes, read }
 }
 
-test('a watch wakes once for its own changes, and never for others or their compaction', async () => {
+test('a watch wakes once for its own keys, and never for other keys or their compaction', async () => {
   const own = openIdle('a/')
   const twin = openIdle('a/')
   const closed = openIdle('a/')
@@ -79,7 +77,7 @@ test('a watch sees a key that one transaction puts and deletes', async () => {
   }
 })
 
-test('an import cancels a watch, even if it has none of its keys', async () => {
+test('an import cancels a watch, even if it contains none of the watched keys', async () => {
   const { wakes, read } = openIdle('a')
 
   await node.replica.submit.import({ revision: 100, leaseOwner: 'ann', leases: [], keys: [], caller })

@@ -1,7 +1,7 @@
-// A key can be written with an operation (over HTTP or a WebSocket), with `/keys`, with gRPC and with etcd's
-// gateway. All these ways must have the same roles, limits and audit. The sweep takes its calls from the
-// OpenAPI document and from etcd's protocol, and learns from the log which of them write.
-// Needs its own process: it wraps a method of `CommandWindow` for good.
+// A key can be written through an operation (over HTTP or a WebSocket), `/keys`, gRPC or etcd's gateway. All
+// these endpoints must enforce the same roles, limits and auditing. The tests find the endpoints in the
+// OpenAPI document and etcd's protocol, and use the log to tell which of them write.
+// Needs its own process: it permanently wraps a method of `CommandWindow`.
 
 import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
@@ -15,16 +15,16 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { GrpcClient } from '../etcd/client.test-support.ts'
 import { storeService } from './service.ts'
 
-interface Way {
+interface Endpoint {
   readonly name: string
 
-  /** Returns the first response as a string. `value` is that of the key, if the call has one. */
+  /** Returns the first response as a string. `value` is the value to write, if the call takes one. */
   send(token: string, value: string): Promise<string>
 }
 
-const test = suite('the ways to write a key')
+const test = suite('write endpoints')
 const log = new RecordingLog()
-const ways: Way[] = []
+const endpoints: Endpoint[] = []
 let node: OpenNode<typeof storeService.machine>
 let url: string
 
@@ -36,7 +36,7 @@ CommandWindow.prototype.run = function (this: CommandWindow, sender, command, su
   return run.call(this, sender, command, submit) as never
 }
 
-/** Makes each method write if it can, and respond immediately. Each ignores the fields of the others. */
+/** Makes each method write if it can, and respond immediately. Methods ignore unknown fields. */
 const etcdRequest = (value: string) => ({
   key: btoa('key'),
   value: btoa(value),
@@ -66,15 +66,17 @@ async function sendHttp(method: string, path: string, token: string, body: strin
   return `${Buffer.from(value)}`
 }
 
-async function* listWays(): AsyncIterable<Way> {
+async function* listEndpoints(): AsyncIterable<Endpoint> {
   for (const route of await readRoutes(url)) {
     const { method, template, schema, isBodyText } = route
     if (!/^\/(keys|\w+\/store)\//.test(template) || method === 'HEAD') continue
+
     const parts = sampleOf(schema, '', 'key') as Parts
     const format = (value: string): string | null => {
       if (parts.body === undefined) return null
       return isBodyText ? value : JSON.stringify(parts.body, (name, old) => (name === 'value' ? value : old))
     }
+
     const path = formatTarget(template, parts)
     yield {
       name: `${method} ${template}`,
@@ -90,6 +92,7 @@ async function* listWays(): AsyncIterable<Way> {
       },
     }
   }
+
   for (const { title, gatewayPath } of listEtcdTargets()) {
     yield {
       name: `gateway ${title}`,
@@ -118,27 +121,26 @@ test.before(async () => {
   await node.replica.ready()
   url = await node.listen(0)
   await node.service.identities.addToken('operator', 'operator', { role: 'operator' })
-  for await (const way of listWays()) ways.push(way)
+  for await (const endpoint of listEndpoints()) endpoints.push(endpoint)
 })
 
 test.after(() => node.close())
 
-/**
- * Returns a new token, which is also its name. The audit omits the rejections of an identity that has had
- * many.
- */
-async function createToken(role: 'reader' | 'client' | 'fencer', place: number): Promise<string> {
-  await node.service.identities.addToken(`${role}${place}`, `${role}${place}`, { role })
-  return `${role}${place}`
+/** Creates a fresh identity, since the audit log omits repeated rejections. Its token equals its name. */
+async function createToken(role: 'reader' | 'client' | 'fencer', index: number): Promise<string> {
+  await node.service.identities.addToken(`${role}${index}`, `${role}${index}`, { role })
+  return `${role}${index}`
 }
 
-/** Returns what a call has caused. */
-async function observe(way: Way, token: string, value = 'short') {
+/** Makes a call, and returns its response and side effects. */
+async function observe(endpoint: Endpoint, token: string, value = 'short') {
   const { history } = node.replica
   const before = history.last
   windowed.length = 0
   log.takeOutcomes()
-  const response = await way.send(token, value)
+
+  const response = await endpoint.send(token, value)
+
   const records = [...history.since(before)].flatMap(({ records }) => records)
   const commands = records.filter(({ kind }) => kind === 'command')
   return { response, commands, windowed: [...windowed], audit: log.takeOutcomes() }
@@ -149,32 +151,36 @@ const denied = /forbidden|permission denied/
 test('each call that writes checks the role, waits in the window, and is audited if it needs an operator', async () => {
   const reached = new Set<string>()
 
-  for (const [place, way] of ways.entries()) {
+  for (const [index, endpoint] of endpoints.entries()) {
     await sendHttp('PUT', '/keys/leaders/first', 'operator', 'leads')
-    const { commands, windowed, audit } = await observe(way, 'operator')
+    const { commands, windowed, audit } = await observe(endpoint, 'operator')
     if (commands.length === 0) continue
     for (const { name } of commands) reached.add(name)
+
     // The window exists so that renewals overtake other commands.
     const queued = commands.filter(({ name }) => name !== 'keepAlive')
     const operators = queued.map(() => 'operator')
-    equal([way.name, windowed, queued.map(({ caller }) => caller)], [way.name, operators, operators])
-
-    const byClient = await observe(way, await createToken('client', place))
-    const needsOperator = denied.test(byClient.response)
-    equal([way.name, byClient.commands.length > 0], [way.name, !needsOperator])
     equal(
-      [way.name, audit[0], audit.length],
-      needsOperator ? [way.name, 'start', 2] : [way.name, undefined, 0],
+      [endpoint.name, windowed, queued.map(({ caller }) => caller)],
+      [endpoint.name, operators, operators],
     )
-    for (const role of ['reader', 'fencer'] as const) {
-      const { response, commands, audit } = await observe(way, await createToken(role, place))
 
-      match(response, denied, `${way.name} by a ${role}: ${response}`)
-      equal([way.name, role, commands], [way.name, role, []])
+    const byClient = await observe(endpoint, await createToken('client', index))
+    const needsOperator = denied.test(byClient.response)
+    equal([endpoint.name, byClient.commands.length > 0], [endpoint.name, !needsOperator])
+    equal(
+      [endpoint.name, audit[0], audit.length],
+      needsOperator ? [endpoint.name, 'start', 2] : [endpoint.name, undefined, 0],
+    )
+
+    for (const role of ['reader', 'fencer'] as const) {
+      const { response, commands, audit } = await observe(endpoint, await createToken(role, index))
+      match(response, denied, `${endpoint.name} by a ${role}: ${response}`)
+      equal([endpoint.name, role, commands], [endpoint.name, role, []])
 
       // A fencer may not even list the alarms, so the node never learns that it wants to change one.
-      const isAudited = needsOperator && !(role === 'fencer' && way.name.endsWith('/Alarm'))
-      equal([way.name, role, audit], [way.name, role, isAudited ? [403] : []])
+      const isAudited = needsOperator && !(role === 'fencer' && endpoint.name.endsWith('/Alarm'))
+      equal([endpoint.name, role, audit], [endpoint.name, role, isAudited ? [403] : []])
     }
   }
 
@@ -182,7 +188,7 @@ test('each call that writes checks the role, waits in the window, and is audited
   equal([...reached].sort(), Object.keys(reducers).sort())
 })
 
-test('a client whose streams have used up its memory can write short values in each way, and long ones in none', async () => {
+test('a client whose streams have used up its memory can write only short values, on every endpoint', async () => {
   using socket = await RawSocket.open(url)
   const call = { token: 'operator', body: '{"prefix":"none"}' }
   let streams = 0
@@ -190,14 +196,14 @@ test('a client whose streams have used up its memory can write short values in e
   while (streams < 500 && (await socket.begin('/watches/store/changes', call)).isStream) streams += 1
   ok(streams > 50 && streams < 500, `${streams} streams`)
 
-  const puts = ways.filter(({ name }) => /^PUT |\/(put|putAll|Put|Txn)$/.test(name))
+  const puts = endpoints.filter(({ name }) => /^PUT |\/(put|putAll|Put|Txn)$/.test(name))
   is(puts.length, 9)
 
-  for (const way of puts) {
-    is((await observe(way, 'operator')).commands.length, 1, way.name)
+  for (const endpoint of puts) {
+    is((await observe(endpoint, 'operator')).commands.length, 1, endpoint.name)
 
-    const { response, commands } = await observe(way, 'operator', 'x'.repeat(20_000))
-    match(response, /overloaded|too many requests/, `${way.name}: ${response}`)
+    const { response, commands } = await observe(endpoint, 'operator', 'x'.repeat(20_000))
+    match(response, /overloaded|too many requests/, `${endpoint.name}: ${response}`)
     equal(commands, [])
   }
 })

@@ -12,15 +12,15 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
   const a = (await nodes.submit('openSession', { application, ttlMs: 300_000 })).body.session
   const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'x', { value: 'hello', owner: 'o' })
-
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
+
   const { body } = await nodes.query('get', { lock: 'x' }, { node: 2 })
   const { tag, ...shown } = body
   ok(tag !== (await nodes.query('get', { lock: 'unused' })).body.tag)
 
-  const held = body.holders[0].sinceMs
-  const asked = body.waiters[0].sinceMs
-  ok(held > 0 && asked >= held)
+  const heldSinceMs = body.holders[0].sinceMs
+  const queuedSinceMs = body.waiters[0].sinceMs
+  ok(heldSinceMs > 0 && queuedSinceMs >= heldSinceMs)
   equal(shown, {
     lock: 'x',
     permits: 0,
@@ -39,7 +39,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
         count: 1,
         value: 'hello',
         token: granted.tokens.x,
-        sinceMs: held,
+        sinceMs: heldSinceMs,
       },
     ],
     waiters: [
@@ -52,7 +52,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
         count: 1,
         value: null,
         token: null,
-        sinceMs: asked,
+        sinceMs: queuedSinceMs,
       },
     ],
   })
@@ -65,8 +65,8 @@ test('an exclusive lock has no sharers, even if its owner also acquires it in sh
   nodes,
 }) => {
   const session = await nodes.openSession()
-
   await nodes.acquire(session, 'reentered')
+
   const wants = [{ mode: 'shared', lock: 'reentered' }]
   for (const id of ['1', '2']) {
     is((await nodes.acquire(session, id, { wants, reentrant: true })).body.status, 'granted')
@@ -110,11 +110,10 @@ test('locks are listed by prefix, in pages', async ({ nodes }) => {
   equal(await names({ cursor: 'z' }), [null])
 })
 
-test('long values make the pages of a list shorter, but no lock is left out', async ({ nodes }) => {
+test('long values shorten the pages of a listing, but no lock is omitted', async ({ nodes }) => {
   const session = await nodes.openSession()
   const value = '\x01'.repeat(4_096)
-  const names = Array.from({ length: 70 }, (_, place) => `long/${place + 100}`)
-
+  const names = Array.from({ length: 70 }, (_, index) => `long/${index + 100}`)
   await Promise.all(
     names.map((lock) =>
       nodes.acquire(session, lock.replace('/', '-'), { value, wants: [{ mode: 'exclusive', lock }] }),
@@ -122,17 +121,16 @@ test('long values make the pages of a list shorter, but no lock is left out', as
   )
 
   const wants = [{ mode: 'shared', lock: 'much' }]
-  await Promise.all(names.map((_, place) => nodes.acquire(session, `${place}`, { value, wants })))
+  await Promise.all(names.map((_, index) => nodes.acquire(session, `${index}`, { value, wants })))
+
   const listed: string[] = []
-  for (let after: string | null = 'long/'; after !== null; ) {
-    const { body } = await nodes.query('list', { prefix: 'long/', limit: 1_000, cursor: after })
-
+  for (let cursor: string | null = 'long/'; cursor !== null; ) {
+    const { body } = await nodes.query('list', { prefix: 'long/', limit: 1_000, cursor: cursor })
     const { length } = JSON.stringify(body)
-
     ok(length <= 1_000_000, `${length}`)
 
     listed.push(...body.items.map(({ lock }: { lock: string }) => lock))
-    after = body.cursor
+    cursor = body.cursor
   }
 
   equal(listed, names)
@@ -151,14 +149,14 @@ test('long values make the pages of a list shorter, but no lock is left out', as
 test('a token is valid while its holder has the lock', async ({ nodes }) => {
   const session = await nodes.openSession()
   const { body } = await nodes.acquire(session, 'fenced')
-  const valid = async (token: number): Promise<unknown> =>
+  const isValid = async (token: number): Promise<unknown> =>
     (await nodes.query('validate', { lock: 'fenced', token }, { node: 2 })).body
-
   const token = body.tokens.fenced
-  equal([await valid(token), await valid(token + 1)], [true, false])
+
+  equal([await isValid(token), await isValid(token + 1)], [true, false])
 
   await nodes.release(session, 'fenced')
-  is(await valid(token), false)
+  is(await isValid(token), false)
 
   const { body: again } = await nodes.acquire(session, 'fenced')
   ok(again.tokens.fenced > token)
@@ -181,12 +179,12 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
   is((await nodes.query('get', { lock: 'shared' })).body.holders.length, 30)
 })
 
-test('named values are set by the holder, and stay after the release', async ({ nodes }) => {
+test('named values are set by the holder and survive the release', async ({ nodes }) => {
   const session = await nodes.openSession()
-
   await nodes.acquire(session, 'valued')
   const set = (name: string, value: string | null) =>
     nodes.submit('setValue', { session, id: 'valued', lock: 'valued', name, value })
+
   is((await set('position', '42')).status, 200)
 
   for (let n = 1; n < 16; n++) await set(`${n}`, '')
@@ -226,7 +224,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
 
   // The node cannot read until it receives messages again.
   nodes.network.withhold(3)
-  const asked = once(app.server, 'request')
+  const received = once(app.server, 'request')
   const result = fetch(`${nodes.urls[2]}/queries/locks/get?holdMs=50000`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -234,15 +232,16 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
     signal: controller.signal,
   })
 
-  const [, response] = await asked
+  const [, response] = await received
   await nodes.untilPolling({ node: 3 })
   controller.abort()
   await Promise.all([result.catch(() => undefined), once(response, 'close')])
+
   nodes.network.release(3)
   await nodes.untilPolling({ polls: 0, node: 3 })
 })
 
-test('all clients that wait for the same change share the text of the answer', async ({ nodes }) => {
+test('clients that wait for the same change share one frozen response', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'shared text')
 
   const show = () => showLock(nodes.replica().state, 'shared text')

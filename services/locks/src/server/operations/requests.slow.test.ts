@@ -1,4 +1,4 @@
-// Routes by which sessions acquire, wait for and release locks.
+// Routes that acquire, wait for and release locks.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Waits } from '@quorate/server/internal'
@@ -21,45 +21,47 @@ test('several locks are granted in one step, and a repeated request gets the sam
   is(granted.status, 200)
   is(granted.body.status, 'granted')
   equal(Object.keys(granted.body.tokens), ['a/b', 'pool'])
+
   equal((await nodes.acquire(session, 'first', { wants }, { node: 2 })).body, granted.body)
   is((await nodes.acquire(session, 'first', { wants: [exclusive('other')] })).status, 400)
+
   equal((await nodes.release(session, 'first', { node: 3 })).body, { released: true })
   equal((await nodes.release(session, 'first')).body, { released: false })
 })
 
-test('a request with waitMs 0 is refused if the lock is not free', async ({ nodes }) => {
+test('a request with waitMs 0 is not queued if the lock is held', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'try')
-  const refused = await nodes.acquire(b, 'try', { waitMs: 0 }, { holdMs: 10_000 })
-  equal([refused.status, refused.body], [200, { status: 'none' }])
+
+  const rejected = await nodes.acquire(b, 'try', { waitMs: 0 }, { holdMs: 10_000 })
+  equal([rejected.status, rejected.body], [200, { status: 'none' }])
 
   const waiting = await nodes.acquire(b, 'try', { id: 'later' })
   equal([waiting.status, waiting.body], [200, { status: 'waiting', others: 0 }])
 })
 
-test('a waiting client is answered as soon as its lock is granted, even if the release went to another node', async ({
+test('a long poll returns as soon as the lock is granted, even if it was released on another node', async ({
   nodes,
 }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'held')
-  const later = nodes.acquire(b, 'held', {}, { holdMs: 50_000, node: 2 })
+
+  const waiting = nodes.acquire(b, 'held', {}, { holdMs: 50_000, node: 2 })
   await nodes.untilPolling({ node: 2 })
   await nodes.release(a, 'held')
-  const { status, body } = await later
+  const { status, body } = await waiting
 
   equal([status, body.status], [200, 'granted'])
   is(await nodes.polling(2), 0)
 })
 
-test('after holdMs the client gets an answer, and its request keeps waiting', async ({ nodes }) => {
+test('a long poll returns after holdMs, and the request stays queued', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'slow')
+
   const first = await nodes.acquire(b, 'slow', {}, { holdMs: 20 })
   equal([first.status, first.body], [200, { status: 'waiting', others: 0 }])
 
@@ -70,21 +72,21 @@ test('after holdMs the client gets an answer, and its request keeps waiting', as
   for (const node of [1, 3]) is(await nodes.polling(node), 0)
 })
 
-test('a waiting client is answered as soon as its request has waited for waitMs', async ({ nodes }) => {
+test("a long poll returns as soon as the request's waitMs expires", async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'impatient')
+
   const { status, body } = await nodes.acquire(b, 'impatient', { waitMs: 50 }, { holdMs: 50_000 })
 
   equal([status, body], [200, { status: 'none' }])
 })
 
-test('a waiting request is answered when it is released or its session ends', async ({ nodes }) => {
+test('a long poll returns when the request is withdrawn or its session is closed', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'given-up')
+
   const cancelled = nodes.acquire(b, 'given-up', { id: '1' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   await nodes.release(b, '1')
@@ -103,14 +105,14 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
   const untilLost = (id: string) =>
     nodes.query('request', { session, id, until: 'lost' }, { holdMs: 50_000, node: 2 })
 
-  for (const [lock, end] of [
+  for (const [lock, loseLock] of [
     ['forced', () => nodes.submit('forceRelease', { lock: 'forced' })],
     ['given-back', () => nodes.release(session, 'given-back', { node: 3 })],
   ] as const) {
     await nodes.acquire(session, lock)
     const response = untilLost(lock)
     await nodes.untilPolling({ node: 2 })
-    await end()
+    await loseLock()
 
     equal((await response).body, { status: 'none' })
   }
@@ -127,7 +129,6 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
   const short = await nodes.openSession({ ttlMs: 2_000 })
   const long = await nodes.openSession()
-
   await nodes.acquire(short, 'expiring')
 
   const response = nodes.query(
@@ -141,13 +142,13 @@ test('an expired session loses its locks to the waiting requests', async ({ node
   is(await nodes.polling(), 0)
 })
 
-test('a request that can never be granted is refused with the reason', async ({ nodes }) => {
+test('a request that can never be granted is rejected with the reason', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'x')
   await nodes.acquire(b, 'y')
   await nodes.acquire(a, 'y', { id: 'waits' })
+
   const deadlock = await nodes.acquire(b, 'x')
   equal([deadlock.status, deadlock.body.error.code], [409, 'deadlock'])
   equal(
@@ -166,20 +167,20 @@ test('a request that can never be granted is refused with the reason', async ({ 
   equal([other.status, other.body.error.code, other.body.error.data.lock], [409, 'permits-differ', 's'])
 })
 
-test('a holder can change the value that describes it, until it releases the lock', async ({ nodes }) => {
+test('a holder can change its value until it releases the lock', async ({ nodes }) => {
   const session = await nodes.openSession()
-
   await nodes.acquire(session, 'leader', { value: 'one' })
   const proclaim = (value: string) => nodes.submit('proclaim', { session, id: 'leader', value })
+
   is((await proclaim('two')).status, 200)
   is((await nodes.query('get', { lock: 'leader' })).body.holders[0].value, 'two')
 
   await nodes.release(session, 'leader')
-  const refused = await proclaim('three')
-  equal([refused.status, refused.body.error.code], [409, 'not-holder'])
+  const rejected = await proclaim('three')
+  equal([rejected.status, rejected.body.error.code], [409, 'not-holder'])
 })
 
-test('an invalid request, or one without a session, is refused', async ({ nodes }) => {
+test('a request is rejected if it is invalid or has no session', async ({ nodes }) => {
   is((await nodes.acquire('anybody:gone', 'x')).status, 410)
   is((await nodes.query('request', { session: 'anybody:gone', id: 'x' })).status, 410)
 
@@ -201,36 +202,37 @@ test('an invalid request, or one without a session, is refused', async ({ nodes 
   is((await nodes.acquire(session, 'x', {}, { holdMs: 60_001 })).status, 400)
 })
 
-test('a client that waits for a lock is woken only by changes of its own request', async ({ nodes }) => {
+test('a waiting client is woken only by changes to its own request', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'calm')
+
   const { track } = Waits.prototype
   let sleeps = 0
   Waits.prototype.track = function (read, wake) {
     sleeps += 1
     return track.call(this, read, wake) as never
   }
-  const waits = nodes.acquire(b, 'calm', {}, { holdMs: 50_000 })
+
+  const waiting = nodes.acquire(b, 'calm', {}, { holdMs: 50_000 })
   await waitUntil(() => sleeps > 0)
   await nodes.acquire(await nodes.openSession(), 'calm')
   await nodes.acquire(b, 'another')
   await nodes.release(a, 'calm')
-  is((await waits).body.status, 'granted')
+  is((await waiting).body.status, 'granted')
 
   Waits.prototype.track = track
   is(sleeps, 1)
 })
 
-test('a client that waits for the loss of its lock gets no answer when others enter the queue', async ({
+test('a long poll for the loss of a lock does not return when other sessions join the queue', async ({
   nodes,
 }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
   const c = await nodes.openSession()
-
   await nodes.acquire(a, 'busy')
+
   const lost = nodes.query('request', { session: a, id: 'busy', until: 'lost' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   for (const session of [b, c]) await nodes.acquire(session, 'busy')
@@ -241,11 +243,11 @@ test('a client that waits for the loss of its lock gets no answer when others en
   is((await lost).body.status, 'none')
 })
 
-test('a client that disconnects does not end its request', async ({ nodes }) => {
+test('a request stays queued when its client disconnects', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'left')
+
   const controller = new AbortController()
   const response = fetch(`${nodes.urls[0]}/commands/locks/acquire?holdMs=50000`, {
     method: 'POST',
@@ -288,7 +290,7 @@ test('a client whose node dies keeps its lock, and can continue on another node'
   const a = await nodes.openSession({ node: 3 })
   const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'survives', {}, { node: 3 })
-  const waits = nodes.acquire(b, 'survives', {}, { holdMs: 50_000 })
+  const waiting = nodes.acquire(b, 'survives', {}, { holdMs: 50_000 })
 
   await nodes.untilPolling()
   nodes.network.crashNode(3)
@@ -296,18 +298,20 @@ test('a client whose node dies keeps its lock, and can continue on another node'
   is((await nodes.submit('keepAlive', { session: a }, { node: 2 })).status, 200)
   equal((await nodes.acquire(a, 'survives', {}, { node: 2 })).body, granted)
   is((await nodes.release(a, 'survives', { node: 2 })).body.released, true)
-  is((await waits).body.status, 'granted')
+  is((await waiting).body.status, 'granted')
 })
 
-test('a node that shuts down answers its waiting clients, whose requests keep waiting', async ({ nodes }) => {
+test('a node that shuts down responds to its waiting clients, whose requests stay queued', async ({
+  nodes,
+}) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'open')
-  const waits = nodes.acquire(b, 'open', {}, { holdMs: 50_000 })
+  const waiting = nodes.acquire(b, 'open', {}, { holdMs: 50_000 })
   await nodes.untilPolling()
+
   await nodes.node(1).app.close()
-  const { status, body } = await waits
+  const { status, body } = await waiting
 
   equal([status, body], [200, { status: 'waiting', others: 0 }])
   is((await nodes.query('request', { session: b, id: 'open' }, { node: 2 })).body.status, 'waiting')

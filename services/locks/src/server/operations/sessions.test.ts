@@ -9,14 +9,14 @@ test('a session is opened, kept alive on another node, and closed on a third', a
   nodes: { submit },
 }) => {
   const opened = await submit('openSession', { ttlMs: 60_000 })
-
   is(opened.status, 200)
   is(opened.body.ttlMs, 60_000)
 
   const name = { session: opened.body.session }
-  const kept = await submit('keepAlive', name, { node: 2 })
-  is(kept.status, 200)
-  ok(kept.body.expiresAtMs >= opened.body.expiresAtMs)
+  const renewed = await submit('keepAlive', name, { node: 2 })
+  is(renewed.status, 200)
+  ok(renewed.body.expiresAtMs >= opened.body.expiresAtMs)
+
   is((await submit('closeSession', name, { node: 3 })).status, 200)
   is((await submit('closeSession', name)).status, 200)
 
@@ -25,31 +25,30 @@ test('a session is opened, kept alive on another node, and closed on a third', a
   is(gone.body.error.code, 'session-ended')
 })
 
-test('a client that disconnects before the answer does not renew its session', async ({ nodes }) => {
-  const left = await nodes.openSession()
+test('a client that disconnects before the response does not renew its session', async ({ nodes }) => {
+  const abandoned = await nodes.openSession()
   const other = await nodes.openSession()
-  const { body: before } = await nodes.query('session', { session: left })
+  const { body: before } = await nodes.query('session', { session: abandoned })
   const sent = request(`${nodes.urls[0]}/commands/locks/keepAlive`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-  }).end(JSON.stringify({ session: left }))
+  }).end(JSON.stringify({ session: abandoned }))
 
   sent.on('error', () => {})
   const [received] = await once(nodes.node().app.server, 'request')
   await once(received, 'end')
   sent.destroy()
 
-  // The node collects renewals for 300 ms, and submits them as one command. So if it renewed `left`, it would
-  // do so before it answers the request for `other`.
+  // The node batches renewals for 300 ms, so if it renewed `abandoned`, it would do so before it responds to
+  // the request for `other`.
   is((await nodes.submit('keepAlive', { session: other })).status, 200)
-  is((await nodes.query('session', { session: left })).body.expiresAtMs, before.expiresAtMs)
+  is((await nodes.query('session', { session: abandoned })).body.expiresAtMs, before.expiresAtMs)
 })
 
 test('a repeated id returns the same session, named after the client and the id', async ({
   nodes: { submit },
 }) => {
   const first = await submit('openSession', { id: 'mine', ttlMs: 60_000 })
-
   const second = await submit('openSession', { id: 'mine', ttlMs: 60_000 }, { node: 2 })
 
   is(first.body.session, 'anybody:mine')
@@ -67,9 +66,9 @@ test('a session can be opened without a body', async ({ nodes }) => {
 test('a session shows the locks that it holds and waits for', async ({ nodes }) => {
   const a = await nodes.openSession()
   const b = await nodes.openSession()
-
   await nodes.acquire(a, 'shown', { value: 'x', owner: 'me' })
   await nodes.acquire(b, 'shown')
+
   const { body } = await nodes.query('session', { session: a }, { node: 2 })
 
   const { expiresAtMs, ...rest } = body
@@ -97,8 +96,9 @@ test('a session shows the locks that it holds and waits for', async ({ nodes }) 
 
 test('sessions are listed in pages', async ({ nodes: { submit, query } }) => {
   for (const id of ['list-1', 'list-2', 'list-3']) await submit('openSession', { id, ttlMs: 60_000 })
+
   const first = await query('sessions', { prefix: 'anybody:list', limit: 2 })
-  const names = ({ body }: typeof first) => body.items.map((each: { session: string }) => each.session)
+  const names = ({ body }: typeof first) => body.items.map((item: { session: string }) => item.session)
   equal(names(first), ['anybody:list-1', 'anybody:list-2'])
 
   const rest = await query('sessions', { prefix: 'anybody:list', limit: 2, cursor: first.body.cursor })
@@ -106,7 +106,7 @@ test('sessions are listed in pages', async ({ nodes: { submit, query } }) => {
   equal(names(await query('sessions', { prefix: 'anybody:list', cursor: 'a' })).length, 3)
 })
 
-test('an invalid session is refused with the reason', async ({ nodes: { submit } }) => {
+test('invalid session options are rejected with the reason', async ({ nodes: { submit } }) => {
   for (const [body, message] of [
     [{ ttlMs: -1 }, /ttlMs/],
     [{ id: '' }, /id/],

@@ -8,7 +8,7 @@ const test = nodesSuite('watches')
 
 interface ReceivedEvent {
   readonly event: string
-  // biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
+  // biome-ignore lint/suspicious/noExplicitAny: tests read any field of a response.
   readonly data: any
 }
 
@@ -28,17 +28,15 @@ class Reader {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
     }
-
     const reader = new Reader(await fetch(`${urls[node - 1]}/watches/locks/${name}`, request))
 
     equal(await reader.next(), name === 'losses' ? { type: 'check' } : null)
-
     return reader
   }
 
   /** Removes and returns the first event of this name. Waits for it if needed. */
   async next(event = 'item'): Promise<ReceivedEvent['data']> {
-    const find = (): number => this.received.findIndex((each) => each.event === event)
+    const find = (): number => this.received.findIndex((received) => received.event === event)
     await waitUntil(() => find() >= 0, event)
     return this.received.splice(find(), 1)[0]?.data
   }
@@ -52,17 +50,17 @@ class Reader {
     let text = ''
     const options = { signal: this.#controller.signal }
     const sink = new WritableStream<string>({
-      write: (part) => {
-        const parts = (text + part).split('\n\n')
-        text = parts.pop() ?? ''
-        for (const each of parts) this.#take(each)
+      write: (chunk) => {
+        const messages = (text + chunk).split('\n\n')
+        text = messages.pop() ?? ''
+        for (const message of messages) this.#parseEvent(message)
       },
     })
 
     await body?.pipeThrough(new TextDecoderStream()).pipeTo(sink, options)
   }
 
-  #take(text: string): void {
+  #parseEvent(text: string): void {
     const [, event = '', data = ''] = /^event: (.*)\ndata: (.*)$/.exec(text) ?? []
     if (event !== '') this.received.push({ event, data: JSON.parse(data) })
   }
@@ -83,13 +81,13 @@ test('a watch reports only changes of locks with its prefix', async ({ nodes }) 
   await reader.close()
 })
 
-test("a session's watch reports its own losses and its end", async ({ nodes }) => {
+test("a session's watch reports only that session's lost locks and its closing", async ({ nodes }) => {
   const session = await nodes.openSession()
   const other = await nodes.openSession()
   const losses = await Reader.open(nodes, 'losses', { session }, 3)
-
   await nodes.acquire(other, 'foreign')
   await nodes.acquire(session, 'own')
+
   for (const lock of ['foreign', 'own']) await nodes.submit('forceRelease', { lock })
   equal(await losses.next(), { type: 'lost', id: 'own', reason: 'forced' })
 
@@ -109,6 +107,7 @@ test('if too many locks change together, a watch says that any may have changed'
   const reader = await Reader.open(nodes, 'changes', { prefix: 'many/' })
   await nodes.submit('closeSession', { session })
   while ((await reader.next()) !== null);
+
   await reader.close()
 })
 
@@ -128,7 +127,7 @@ test('a watch reports when its node loses the majority, and continues when the m
   await reader.close()
 })
 
-test('watches end when the service shuts down', async ({ nodes }) => {
+test('watches close when the service shuts down', async ({ nodes }) => {
   const reader = await Reader.open(nodes, 'changes', {}, 2)
   await nodes.node(2).app.close()
   await reader.ended
