@@ -44,6 +44,7 @@ export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): 
     },
     async ({ body }, reply) => ({ value: await run(reply, ({ submit }) => submit.add(body.by)) }),
   )
+
   app.get(
     '/value',
     {
@@ -56,6 +57,7 @@ export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): 
     },
     (_, reply) => run(reply, (call) => call.read(({ value }) => ({ value }))),
   )
+
   app.get('/broken', { ...allow('operator') }, () => {
     throw new Error('secret')
   })

@@ -38,6 +38,7 @@ test.before(async (context) => {
   context.group = await openCounters({ insecure: false, log })
   for (const role of roles) await context.group.createToken(`the-${role}`, { role, token: tokenOf(role) })
 })
+
 test.after(({ group }) => group.close())
 
 const by = (name: string) => ({ authorization: `Bearer ${tokenOf(name)}` })
@@ -55,11 +56,13 @@ async function statusOf({ group }: Context, headers: Record<string, string>, url
 
 test('requests without a valid token are refused, except for health, metrics and the OpenAPI document', async (context) => {
   const { app } = context.group.node(1)
+
   for (const headers of [{}, by('nobody'), { authorization: `Bearer ${hashToken(tokenOf('client'))}` }]) {
     const response = await app.inject({ url: '/value', headers })
     equal([response.statusCode, response.json().error.code], [401, 'unauthorized'])
     equal([response.headers['www-authenticate'], response.headers['quorate-node']], ['Bearer', '1'])
   }
+
   for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json', '/admin/openapi.json']) {
     is(await statusOf(context, {}, path), 200, path)
   }
@@ -86,20 +89,25 @@ test('a route accepts tokens with its role or a higher one, and refuses all othe
 test('an insecure node refuses requests of foreign web pages, unless they have a token', async () => {
   await using group = await openCounters({ allowedHosts: ['counter.example'] })
   const context = { group }
+
   await context.group.createToken('ann', { role: 'client', token: tokenOf('ann') })
+
   const foreign = [
     { host: 'evil.example' },
     { origin: 'https://evil.example' },
     { 'sec-fetch-site': 'cross-site' },
   ] as Record<string, string>[]
+
   for (const headers of foreign) {
     is(await statusOf(context, { ...headers, ...by('ann') }, '/value'), 200)
     is(await statusOf(context, headers, '/value'), 403)
     is(await statusOf(context, headers, '/healthz'), 200)
   }
   is(await statusOf(context, { host: 'counter.example' }, '/value'), 200)
+
   // Otherwise, anybody could give themselves a proven identity.
   const sha256 = hashToken('mine')
+
   for (const [url, payload] of [
     ['/commands/admin/createToken', { identity: 'ann', sha256 }],
     ['/commands/admin/createPageToken', { sha256 }],
@@ -113,6 +121,7 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
   const { app } = group.node(2)
   const allowedAt = (headers: Readonly<Record<string, unknown>>) => headers['access-control-allow-origin']
   const origin = group.url(1)
+
   // The page must be able to read refusals, too: it then asks for a token.
   for (const [token, status] of [
     [by('nobody'), 401],
@@ -122,11 +131,13 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
     equal([response.statusCode, allowedAt(response.headers)], [status, origin])
     is(response.headers['access-control-expose-headers'], 'quorate-node')
   }
+
   const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
   const preflight = await app.inject({ url: '/value', method: 'OPTIONS', headers: { origin, ...asks } })
   equal([preflight.statusCode, allowedAt(preflight.headers)], [204, origin])
   match(`${preflight.headers['access-control-allow-methods']}`, 'PUT')
   is(preflight.headers['access-control-allow-headers'], 'authorization')
+
   const foreign = { origin: 'https://evil.example', ...by('reader') }
   is(allowedAt((await app.inject({ url: '/queries/admin/status', headers: foreign })).headers), undefined)
 })
@@ -153,9 +164,13 @@ const askAt = (group: CounterGroup, nodeid: number, name: string, url = '/value?
 
 /** Opens a stream and a long poll. The promise in the result is fulfilled when the node has cut off both. */
 async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
-  const [headers, before] = [by(name), await countPolls(group.node(nodeid))]
+  const headers = by(name)
+  const before = await countPolls(group.node(nodeid))
+
   const stream = await fetch(`${group.url(nodeid)}/watches/changes`, { headers })
+
   is(stream.status, 200)
+
   const responses = Promise.allSettled([
     stream.text(),
     fetch(`${group.url(nodeid)}/queries/counted?holdMs=50000`, { headers }),
@@ -168,6 +183,7 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
       ['event: reauthenticate\ndata: {}', 'cut'],
     ),
   )
+
   return { isOpen, cut }
 }
 
@@ -175,8 +191,10 @@ test('a new token works at all nodes, and its revocation cuts off its streams an
   group,
 }) => {
   is((await create(group, 'ann', 'ann', { role: 'reader' })).statusCode, 200)
+
   const open = await Promise.all([1, 2, 3].map((nodeid) => keepOpen(group, nodeid, 'ann')))
   is((await revoke(group, 'ann')).statusCode, 200)
+
   await Promise.all(open.map(({ cut }) => cut))
   for (const nodeid of [1, 2, 3]) is((await askAt(group, nodeid, 'ann')).statusCode, 401)
   is((await revoke(group, 'ann')).statusCode, 404)
@@ -186,7 +204,9 @@ test('a token can be replaced without a gap, but all tokens of a name have the s
   group,
 }) => {
   const first: IdentityInfo = (await create(group, 'bob', 'bob-1', { role: 'client' })).json().result
+
   equal((await create(group, 'bob', 'bob-1', { role: 'client' })).json().result, first)
+
   const codeOf = async (...args: [string, string, object?]) =>
     (await create(group, ...args)).json().error?.code
   is(await codeOf('bob', 'bob-2', { role: 'operator' }), 'other-permissions')
@@ -196,23 +216,27 @@ test('a token can be replaced without a gap, but all tokens of a name have the s
   is(await codeOf('eve', 'eve'), 'not-found')
   is(await codeOf('operator', 'eve', { role: 'reader' }), 'bad-request')
   is(await codeOf('bob', 'bob-2'), undefined)
+
   const second = await keepOpen(group, 1, 'bob-2')
   await revoke(group, 'bob', first.credentials[0]?.id)
   is((await askAt(group, 1, 'bob-1')).statusCode, 401)
   is((await askAt(group, 1, 'bob-2', '/queries/admin/identity')).json().result.role, 'client')
   ok(await second.isOpen())
+
   await revoke(group, 'bob')
   await second.cut
 })
 
 test('an operator who revokes their own token still gets the answer', async ({ group }) => {
   await create(group, 'leaving', 'leaving', { role: 'operator' })
+
   const revoke = () =>
     fetch(`${group.url(1)}/commands/admin/revoke`, {
       method: 'POST',
       headers: { ...by('leaving'), 'content-type': 'application/json' },
       body: '{"identity":"leaving"}',
     })
+
   equal([(await revoke()).status, (await revoke()).status], [200, 401])
 })
 
@@ -245,6 +269,7 @@ test('a revoked operator cannot revoke others with a request whose body it has h
   socket.setEncoding('utf8').write(body)
   const [response] = await once(socket, 'data')
   socket.destroy()
+
   match(response, /^HTTP\/1.1 401 /)
   is((await askAt(group, 1, 'victim')).statusCode, 200)
 })
@@ -261,6 +286,7 @@ test('a request that waits behind a long poll is not applied after its token was
   await submit.add(1)
   await waitUntil(() => logged.some((line) => line.includes('enableTls')))
   await submit.add(-1)
+
   is(JSON.parse(`${logged.find((line) => line.includes('enableTls'))}`).audit.status, 401)
   is((await group.node(1).app.inject('/tls/ca')).statusCode, 404)
 })
@@ -285,6 +311,7 @@ test('the audit names the identity of each action of an operator, and no log sho
       ['the-operator', 'GET /backup', 200],
     ],
   )
+
   const shown = [...logged, listed.body, (await manage(group, 'POST', '/queries/admin/log')).body].join()
   for (const secret of [tokenOf('cat'), hashToken(tokenOf('cat')).slice(0, 12)]) not.match(shown, secret)
 })
@@ -293,22 +320,26 @@ test('padding in the URL does not hide from the audit what an operator changes',
   logged.length = 0
   const url = `/commands/admin/resume?${'&'.repeat(2_000)}`
   is((await manage(group, 'POST', url, { node: 3 })).statusCode, 200)
+
   const audit = logged.map((line) => JSON.parse(line).audit).find(Boolean)
   equal([audit.url, audit.body], ['/commands/admin/resume', { node: 3 }])
 })
 
 test('a reader cannot fill the log with refused requests', async () => {
   await using group = await openCounters({ insecure: false, log })
+
   await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
   for (let count = 0; count < 3 * rejectionsMax; count++) {
     await group.node(1).app.inject({ ...drain, headers: by('noisy') })
   }
+
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 
 test('a fencer that fills its part of the audit is rejected, but an operator is not', async () => {
   await using group = await openCounters({ insecure: false, log })
   const url = '/commands/admin/reportFenced'
+
   for (const [role, isLimited] of [
     ['fencer', true],
     ['operator', false],
@@ -320,6 +351,7 @@ test('a fencer that fills its part of the audit is rejected, but an operator is 
       const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
       if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
     }
+
     const lines = logged.filter((line) => line.includes('"audit"'))
     equal([actions < 2_400, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
     is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
@@ -328,28 +360,34 @@ test('a fencer that fills its part of the audit is rejected, but an operator is 
 
 test('a bug in a route cannot fill the log', async () => {
   await using group = await openCounters({ log })
+
   logged.length = 0
   for (let count = 0; count < 2 * errorsMax; count++) await group.node(1).app.inject('/broken')
+
   is(logged.filter((line) => JSON.parse(line).level === 50).length, errorsMax + 1)
 })
 
 test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {
   await using group = await openCounters({ insecure: false, optionsOf: () => ({ storage: undefined }) })
   const expiresAtMs = Date.now() + 3_600_000
+
   await group.createToken('ann', { role: 'reader', token: tokenOf('ann'), expiresAtMs })
   const { cut } = await keepOpen(group, 1, 'ann')
   await Promise.all([group.crash(2), group.crash(3)])
   await waitUntil(() => !group.node(1).replica.status.primary)
   is((await askAt(group, 1, 'ann')).statusCode, 200)
   is((await askAt(group, 1, 'unknown')).statusCode, 503)
+
   const { now } = Date
   Date.now = () => expiresAtMs
+
   try {
     await cut
     match((await askAt(group, 1, 'ann')).json().error.message, /^The token expired at 20/)
   } finally {
     Date.now = now
   }
+
   // This node has no state, so it knows no token.
   await group.crash(1)
   await group.restart(1)
@@ -358,6 +396,7 @@ test('without a majority, a node goes by what it last knew, and still lets token
 
 test('a node that rejoins applies no command of a token that was revoked while it was away', async () => {
   await using group = await openCounters({ insecure: false })
+
   await group.createToken('ann', { role: 'client', token: tokenOf('ann') })
   const { replica, app } = group.node(3)
   group.network.partition([[1, 2], [3]])
@@ -369,6 +408,7 @@ test('a node that rejoins applies no command of a token that was revoked while i
   )
   await waitUntil(() => replica.status.pending.reads + replica.status.pending.commands > 0)
   group.network.heal()
+
   is(await response, 401)
   is(await replica.read(({ value }) => value), 0)
 })

@@ -37,17 +37,21 @@ test('a late copy of its creation does not bring a revoked token back', async ()
 
 test('a token that was revoked after its expiry stays revoked, too', async () => {
   await using group = await open()
+
   await group.identities.addToken('bob', 'short', { ...reader, expiresAtMs: Date.now() })
   await group.identities.revoke('bob')
+
   await assert.rejects(group.identities.addToken('bob', 'short', reader), { code: 'credential-in-use' })
 })
 
 test('a revoked identity leaves the metadata after a day', async () => {
   await using group = await open()
+
   await group.identities.revoke('ann')
   const { now } = Date
   mock.method(Date, 'now', () => now() + 86_400_001)
   await group.identities.addToken('bob', 'second', reader)
+
   assert.deepEqual([...group.replica.metadata.records.keys()], ['identity/bob'])
 })
 

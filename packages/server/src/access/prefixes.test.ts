@@ -65,6 +65,7 @@ test.before(async (context) => {
   const token = await group.createToken('ann', { role: 'operator', prefixes: { files: ['app/'] } })
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
   context.group = group
+
   context.ask = async (path, body) => {
     const method = /^\/(commands|queries)/.test(path) ? 'POST' : 'GET'
     const response = await fetch(`${group.url(1)}${path}`, { method, headers, body: JSON.stringify(body) })
@@ -72,6 +73,7 @@ test.before(async (context) => {
     return response.status
   }
 })
+
 test.after(({ group }) => group.close())
 
 test('a name in the path must have a prefix, even if it comes in the query', async ({ ask }) => {
@@ -121,7 +123,9 @@ test('a rule for an unknown parameter is refused at the start', async () => {
 test('a list has each permitted name once, in order, however the prefixes overlap', () => {
   const table = new Table(['a', 'a/1', 'a/2', 'a0', 'b/1', 'c/1', 'c/2'].map((key) => [key, true] as const))
   const scope = new Scope(ann({ files: ['c/', 'a/1', 'a/', 'c/'] }), 'files')
+
   const list = (part = {}): string => [...scope.list(table, part)].map(([key]) => key).join(' ')
+
   is(list(), 'a/1 a/2 c/1 c/2')
   is(list({ prefix: 'a' }), 'a/1 a/2')
   is(list({ prefix: 'c/2' }), 'c/2')

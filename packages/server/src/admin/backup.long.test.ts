@@ -60,8 +60,11 @@ async function begin(nodeid: number): Promise<IncomingMessage> {
 async function editionIn(name: string, blocks: AsyncIterable<Uint8Array>): Promise<number> {
   const { stored, close } = await openBackup((await writeBackup(join(folder, name), blocks)).file)
   const { pages, edition } = (await stateAtEnd(machine, stored)).state as StateOf<typeof machine>
+
   await close()
+
   is(pages.length, pageCount)
+
   return edition
 }
 
@@ -81,9 +84,11 @@ test('a reader that pauses delays no command, fills no buffer, and gets the stat
   const { app, replica } = group.node(2)
   const before = await group.node(1).replica.submit.revise()
   const [[, response], paused] = await Promise.all([once(app.server, 'request'), begin(2)])
+
   // Encoding the whole state would take one turn of the event loop for each two pages.
   for (let count = 0; count < pageCount; count++) await turn()
   await replica.submit.revise()
+
   ok(response.writableLength < 4 * 2 ** 20, `${response.writableLength} bytes are buffered`)
   is(await editionIn('paused', paused), before)
 })
@@ -97,20 +102,25 @@ test('a node that is cut off sends no backup until it has what the others confir
   await once(group.node(3).app.server, 'request')
   await turn()
   group.network.heal()
+
   is(await edition, confirmed)
 })
 
 test('an operator can read only a few backups at once, and one that is given up frees its place', async () => {
   const open = await Promise.all(Array.from({ length: backupsMax }, () => begin(1)))
+
   is((await begin(1)).resume().statusCode, 429)
+
   for (const each of open) each.destroy()
   for (let status = 429; status !== 200; ) status = (await begin(1)).destroy().statusCode ?? 0
 })
 
 test('a download fails if its node dies', async () => {
   const blocks = download(3, 'ann')
+
   await blocks.next()
   await group.crash(3)
+
   is((await writeBackup(join(folder, 'interrupted'), blocks).catch((error) => error)).code, 'interrupted')
 })
 

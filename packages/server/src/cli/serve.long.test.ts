@@ -38,7 +38,9 @@ test('a wrong command line is reported before anything is opened', async () => {
     [['--port', '1', '--greeting', 'Hi', 'status'], 2, /^--greeting is an option for running a node/],
     [['--storage', ''], 2, /^--storage is empty/],
   ] as const
+
   const ended = await Promise.all(cases.map(([options]) => run(...options)))
+
   for (const [place, [options, expected, message]] of cases.entries()) {
     const [code, output] = ended[place] ?? []
     is(code, expected, `${options.join(' ')}: ${output}`)
@@ -72,19 +74,24 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   const child = start('--dev', '--port', '0', '--greeting', 'Good morning')
   let [url, token]: (string | undefined)[] = []
   let printed = ''
+
   for await (const line of createInterface(child.stdout)) {
     printed += line
     ;[, url, token] = /Node 1 listens on ([^[]+).*#token=(\w+) in a browser/.exec(printed) ?? []
     if (token !== undefined) break
   }
+
   match(printed, `curl -H "authorization: Bearer ${token}" ${url}/greeting`)
+
   const service = { greeting: 'Good morning', dev: true }
   const ask = async (headers: Record<string, string>) => (await fetch(`${url}/greeting`, { headers })).json()
   const developer = { name: 'developer', role: 'operator', prefixes: null, isProven: true }
   equal(await ask({ authorization: `Bearer ${token}` }), { ...service, identity: developer })
+
   const anybody = { name: 'anybody', role: 'operator', prefixes: null, isProven: false }
   equal(await ask({}), { ...service, identity: anybody })
   equal(await ask({ authorization: 'Bearer old' }), { ...service, identity: anybody })
+
   const exit = once(child, 'exit')
   child.kill('SIGTERM')
   equal(await exit, [0, null])
@@ -98,7 +105,9 @@ test('--dev stops its nodes and exits if its start fails after they are open', a
 
 test('a replica that stops while the program is still starting makes the program fail', async () => {
   const ended = new QuorateError('StorageFailed', 'The disk is full')
+
   const replica = { status: { ended }, on: () => () => {} } as unknown as Replica
+
   is(await waitForShutdown(replica, new AbortController().signal).catch((error) => error), ended)
 })
 

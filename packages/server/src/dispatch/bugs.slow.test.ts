@@ -67,18 +67,22 @@ for (const showsBugs of [false, true]) {
     await using group = await open(showsBugs)
     await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
     const calls = callAll(client)
+
     const errors = (await Promise.all(calls.map(([call]) => call.catch((error) => error)))) as ServiceError[]
     equal(
       errors.map(({ code, outcome }) => `${code} ${outcome}`),
       calls.map(([, code]) => `${code} unapplied`),
     )
+
     const told = errors.map(({ message, details }) => `${message} ${details['stack']}`)
     for (const place of [0, 3, 7]) {
       ;(showsBugs ? match : not.match)(told[place] as string, /: secret .*secretBug/s)
     }
+
     if (!showsBugs) not.match(told.join(), 'secret')
     is(group.errors.length, calls.length)
     is(group.errors.filter((line) => line.includes('secretBug')).length, 3)
+
     const response = await group.node(1).app.inject({ method: 'POST', url: '/commands/crash' })
     is(response.json().error.outcome, 'unapplied')
   })
@@ -87,6 +91,7 @@ for (const showsBugs of [false, true]) {
 test('a client that hangs up causes no error in the log', async () => {
   const group = await open(false)
   const { replica } = group.node(1)
+
   await Promise.all(
     Array.from({ length: 500 }, (_, place) => replica.submit.set(`${place}`.padEnd(1000, 'x'))),
   )
@@ -100,6 +105,7 @@ test('a client that hangs up causes no error in the log', async () => {
     handshake + calls.toString('latin1'),
     'GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n',
   ]
+
   for (const request of requests) {
     for (const hangUp of ['destroy', 'resetAndDestroy', 'end'] as const) {
       for (const waitsForData of request.endsWith('"a') ? [false] : [false, true]) {
@@ -113,7 +119,9 @@ test('a client that hangs up causes no error in the log', async () => {
       }
     }
   }
+
   await group.close()
+
   equal(group.errors, [])
 })
 

@@ -56,6 +56,7 @@ test.before(async (context) => {
   await context.group.createToken('ann', { role: 'client', token: 'ann' })
   await context.group.createToken('team', { role: 'reader', token: 'team', prefixes: { things: ['a/'] } })
 })
+
 test.after(({ group }) => group.close())
 
 const as = (group: DevGroup<typeof machine>, token: string) =>
@@ -71,6 +72,7 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
   group,
 }) => {
   const counts = new Set<number>()
+
   for (const [token, expected] of [
     ['ann', { name: 'ann', role: 'client' }],
     ['jwt-ann', { name: 'user:ann', role: 'client', claims: { org: 'acme' } }],
@@ -78,14 +80,18 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
     await using client = as(group, token)
     const forged = [{ name: 'root', role: 'operator' }, 'who', null]
     const { caller, count } = await client.submit.who(forged, { idempotencyKey: 'same' })
+
     counts.add(count)
+
     is(isUser(caller), token === 'jwt-ann')
     equal([caller, await client.query.me()], [expected, expected])
+
     for await (const name of client.watch.me()) {
       is(name, expected.name)
       break
     }
   }
+
   is(counts.size, 2)
   is(seenTokens.has('ann'), false)
   equal((await group.node(2).replica.submit.who(0)).caller, null)
@@ -97,15 +103,18 @@ test('a user reaches no route outside of the definition, through any adapter', a
   const paths = app.swagger().paths as Record<string, Record<string, { security?: unknown[] }>>
   using socket = await RawSocket.open(group.url(1))
   const admitted: string[] = []
+
   for (const [path, operations] of Object.entries(paths)) {
     for (const [verb, { security }] of Object.entries(operations)) {
       if (security?.length === 0 || path.startsWith('/watches/')) continue
-      const [method, url] = [verb.toUpperCase() as 'GET', path.replace(/\{.*?\}/g, '1')]
+      const method = verb.toUpperCase() as 'GET'
+      const url = path.replace(/\{.*?\}/g, '1')
       const alone = await app.inject({ method, url, headers })
       const [status] = await socket.call(url, { token: 'jwt-ann' })
       if (alone.statusCode !== 401 || ![401, 404].includes(status)) admitted.push(path)
     }
   }
+
   ok(Object.keys(paths).length > 30)
   equal([...new Set(admitted)].sort(), [
     '/commands/reset',
@@ -114,6 +123,7 @@ test('a user reaches no route outside of the definition, through any adapter', a
     '/queries/count',
     '/queries/me',
   ])
+
   await using user = as(group, 'jwt-ann')
   equal([await codeOf(user.submit.reset()), await codeOf(user.query.count())], ['forbidden', 'not-for-you'])
 })
@@ -136,6 +146,7 @@ test('a bug in authenticate admits nobody, and is not reported as a wrong token'
 
 test("a watch is closed when its user's token expires", async ({ group }) => {
   await using user = as(group, 'jwt-bob')
+
   expiresAtMs = Date.now() + 3_600_000
   const watch = user.watch.me()
   await watch.next()
@@ -143,6 +154,7 @@ test("a watch is closed when its user's token expires", async ({ group }) => {
   Date.now = () => now() + 3_600_000
   const error = await watch.next().catch((thrown) => thrown)
   Date.now = now
+
   match(`${error.code}: ${error.message}`, /^unauthorized: The token has expired/)
 })
 

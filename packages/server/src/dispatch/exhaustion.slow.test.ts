@@ -19,6 +19,7 @@ const machine = defineMachine({
   reducers: { reset() {} },
 })
 const define = operationsOf<typeof machine>()
+
 /** This schema ignores unknown fields, so a client can pad its input. */
 const plain = { role: 'reader', input: z.object({}), result: z.unknown() } as const
 const gates: (() => void)[] = []
@@ -78,9 +79,11 @@ test.before(async () => {
   stage = await deploy(service)
   url = stage.group.url(1)
 })
+
 test.before.each(() => {
   leave = new AbortController()
 })
+
 test.after.each(endCalls)
 test.after(() => stage.group.close())
 
@@ -97,6 +100,7 @@ const senders = {
     const { signal } = leave
     const sent = post({ ...call, url, path: holdMs ? `${path}?holdMs=${holdMs}` : path }, signal)
     const response = await sent.catch((error) => (signal.aborted ? null : Promise.reject(error)))
+
     // fetch closes a response that has become garbage.
     signal.addEventListener('abort', () => response)
     return response?.status ?? 0
@@ -132,18 +136,21 @@ for (const adapter of ['http', 'webSocket'] as const) {
     test(`${adapter}: users who pad ${call.path} take limited memory, and leave room for others`, async () => {
       const beforeMb = measureHeapMb()
       let rejected = 0
+
       for (let count = 1; count <= 50; count++) {
         void send({ ...call, token: `user${count}`, input: padded }).then((status) => {
           if (status === 503) rejected += 1
         })
         await waitUntil(() => gates.length + rejected === count)
       }
+
       const grownMb = measureHeapMb() - beforeMb
       ok(grownMb < 64, `${grownMb} MB`)
       equal(
         [await ask('ann', padded), await ask('ann', {}), await ask('reader', padded)],
         ['overloaded unapplied', 'done', 'done'],
       )
+
       endCalls()
       await waitUntil(async () => (await ask('ann', padded)) === 'done')
     })
@@ -155,6 +162,7 @@ for (const adapter of ['http', 'webSocket'] as const) {
     await waitUntil(() => scan.steps > 0)
     endCalls()
     await waitUntil(() => scan.end !== '')
+
     is(scan.end, 'cancelled')
   })
 }
@@ -176,10 +184,12 @@ for (const [title, nameOf] of [
 
 test('all users together add only a few rejections to the audit, and hide no others', async () => {
   const countLines = (): number => stage.audit.filter(({ status }) => status === 403).length
+
   const call = { url, path: '/commands/reset' }
   for (const send of Object.values(adapters)) {
     for (let count = 0; count < 15; count++) is(await send({ ...call, token: `user${count}` }), 'forbidden')
   }
+
   await adapters.webSocket({ ...call, token: 'client' })
   is(countLines(), rejectionsMax + 1)
 })

@@ -54,11 +54,13 @@ const service = defineService({
 test('a call fails if its code forgets to throw or to await a rejection', async () => {
   await using group = await DevGroup.open(service, { log: null, limits: patientLimits })
   await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
+
   const codeOf = (call: Promise<unknown>) =>
     call.then(
       () => 'success',
       ({ code }) => code,
     )
+
   equal(
     {
       unthrown: await codeOf(client.submit.unthrown()),

@@ -40,9 +40,11 @@ async function readUntil(
 for (const [title, [first, next]] of Object.entries(deployments)) {
   const test = suite(title)
   let stage: Awaited<ReturnType<typeof deploy>>
+
   test.before(async () => {
     stage = await deploy(first, next)
   })
+
   test.after(() => stage.group.close())
 
   const connectTo = (nodeid: number, token = 'client') =>
@@ -68,6 +70,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
       test(`${adapter} ${pay}: permissions`, async () => {
         const account = randomUUID()
+
         for (const [token, code] of [
           ['unknown', 'unauthorized'],
           ['user-2', 'unauthorized'],
@@ -92,7 +95,11 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       })
 
       test(`${adapter} ${pay}: a retry at any node gets the first outcome`, async () => {
-        const [account, key, rejectedKey] = [randomUUID(), randomUUID(), randomUUID()]
+        const account = randomUUID()
+        const key = randomUUID()
+
+        const rejectedKey = randomUUID()
+
         for (const nodeid of [1, 2, 1]) {
           is(await call(pay, { account, amount: -1 }, { nodeid, key: rejectedKey }), 'overdrawn unapplied')
           equal(await call(pay, { account, amount: 5 }, { nodeid, key }), { cents: 500 })
@@ -103,8 +110,10 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       test(`${adapter} ${pay}: only a call that has changed nothing is unapplied`, async () => {
         for (const isKeyed of [false, true]) {
           const account = randomUUID()
+
           const payOnce = (amount: number) =>
             call(pay, { account, amount }, { key: isKeyed ? randomUUID() : '' })
+
           is(await payOnce(13), 'reducer-failed unapplied')
           is(await payOnce(0.001), 'bad-result unknown')
           equal(await payOnce(-0.001), { cents: 0 })
@@ -113,9 +122,11 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
       test(`${adapter} ${pay}: the audit has the actions and rejections of operators`, async () => {
         const account = randomUUID()
+
         stage.audit.length = 0
         await call(pay, { account, amount: 1 })
         for (const amount of [1, -9, 'much']) await call(pay, { account, amount }, { token: 'operator' })
+
         equal(
           stage.audit.map(({ url, body, status }) => url === pay && (body ?? status)),
           [{ account }, 200, { account }, 409, 400],
@@ -131,7 +142,9 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
     test(`${adapter}: a second command is not submitted, and the failure does not deny the first`, async () => {
       const account = randomUUID()
+
       const payments = [1, 2].map((amount) => ({ account, amount }))
+
       for (const nodeid of [1, 2]) {
         is(await call('/commands/bank/payEach', payments, { nodeid, key: account }), 'second-command unknown')
       }
@@ -142,6 +155,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
   test('a numbered call keeps its outcomes across nodes and adapters, and never runs after a later one', async () => {
     const account = randomUUID()
     const deadline = Math.round(stage.group.node(1).replica.status.nowMs) + 600_000
+
     const pay = (adapter: keyof typeof adapters, nodeid: number, sequence: number, token = 'client') =>
       adapters[adapter]({
         url: stage.group.url(nodeid),
@@ -154,6 +168,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
           'quorate-deadline': `${deadline}`,
         },
       })
+
     equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100]))
     equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([200]))
     is(await pay('webSocket', 2, 1), 'command-expired')
@@ -164,9 +179,11 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     for (const [adapter, open] of Object.entries(openers)) {
       test(`${adapter} accounts${form}: a watch checks the role, filters its rows, and resumes at another node`, async () => {
         await using client = connectTo(3)
+
         const watch = (nodeid: number, token: string, headers = {}) =>
           open({ url: stage.group.url(nodeid), path: `/watches/bank/accounts${form}`, token, headers })
         for (const token of ['reader', 'tenant']) is((await watch(1, token)).status, 403)
+
         const [, position] = /id: (\S+)/.exec(await readUntil(await watch(2, 'client'), '')) ?? []
         const account = randomUUID()
         for (const amount of [1, 2]) await client.submit.pay({ account, amount })
@@ -204,14 +221,18 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         path: `/commands/bank/claim${form}?holdMs=${holdMs}`,
         token: 'client',
       }
+
       const leave = new AbortController()
       const left = post(call, leave.signal).catch(({ name }) => name)
+
       await untilPolls(1)
       leave.abort()
       is(await left, 'AbortError')
+
       await untilPolls(0)
       await client.submit.post('e')
       is(await client.submit.claim(), 'e')
+
       const { nowMs } = await client.admin.query.time()
       const headers = { 'idempotency-key': randomUUID(), 'quorate-deadline': `${nowMs + 2_050}` }
       // On a slow host, the deadline may pass anyway. After the whole wait, the outcome would be unknown.
@@ -222,6 +243,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
   test('a user reaches only the operations of its own service', async () => {
     const url = stage.group.url(1)
     const { paths = {} } = stage.group.node(1).app.swagger()
+
     for (const path of Object.keys(paths).filter((each) =>
       /^\/(commands|queries|watches|events)/.test(each),
     )) {
@@ -238,11 +260,15 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     await using old = connectTo(2, 'operator')
     const name = first === combined ? 'bank.fee' : 'fee'
     const paid = client.watch.paid()
+
     const expectVersion = async (version: number): Promise<void> => {
       while ((await paid.next()).value !== `version ${version}`);
+
       is(await client.query.context(), version)
+
       await client.submit.pay({ account: 'topic', amount: 1 })
       is((await paid.next()).value, 'topic')
+
       await old.admin.submit.setSetting({ name, value: version })
       equal(
         (await client.admin.query.settings({ prefix: name })).map(({ value }) => value),
@@ -253,19 +279,23 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         `bank_version ${version}`,
       ])
     }
+
     await expectVersion(1)
+
     if (next === undefined) return
     const call = {
       url: stage.group.url(1),
       path: `/queries/bank/isEmptied?holdMs=${holdMs}`,
       token: 'user-1',
     }
+
     const waiting = adapters.http(call)
     await untilPolls(1)
     for (const nodeid of [2, 3]) await stage.upgrade(nodeid)
     is(await waiting, 'version-too-new')
     await expectVersion(2)
     is(await adapters.http(call), 'unauthorized')
+
     await waitUntil(() => !setUp.includes(1))
     equal(setUp, [2, 2, 2])
   })
@@ -277,9 +307,11 @@ const test = suite('users')
 
 test("an open node admits no user's token as an operator, and no service sees a token of the group", async () => {
   await using group = await DevGroup.open(combined, { log: null, limits: patientLimits })
+
   const call = (path: string, token: string) => adapters.http({ url: group.url(1), path, token })
   is(await call('/queries/bank/context', 'expired'), 'unauthorized')
   is(await call('/queries/vault/size', 'user-1'), 'unauthorized')
+
   const token = generateToken()
   await call('/queries/bank/context', token)
   ok(seen.tokens.has('expired'))

@@ -224,15 +224,18 @@ export async function deploy(first: Service, next?: Service) {
     insecure: false,
     callMemoryBytesMax: 2 ** 27,
   })
+
   for (const role of ['reader', 'client', 'operator'] as const) {
     await group.createToken(role, { role, token: role })
   }
+
   await group.createToken('tenant', { role: 'client', token: 'tenant', prefixes: { accounts: ['own/'] } })
   const upgrade = async (nodeid: number): Promise<void> => {
     await group.crash(nodeid)
     await group.restart(nodeid, next)
     await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
   }
+
   if (next !== undefined) await upgrade(1)
   return { group, audit, upgrade }
 }
@@ -281,6 +284,7 @@ export const openers = {
       body: JSON.stringify(input),
       options: toOptions({ ...headers }),
     })
+
     response.body.once('close', () => socket.webSocket.close())
     return response
   },

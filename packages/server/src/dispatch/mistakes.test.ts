@@ -95,11 +95,13 @@ test('a retry that takes another branch, or a call that expires halfway, applies
   await using group = await DevGroup.open(till, options)
   await using client = connect<typeof till>(group.url(1), patient)
   const branch = () => client.submit.branch(1, { idempotencyKey: 'k' })
+
   await branch()
   const failures = [
     await branch().catch((error) => error),
     await client.submit.expire(10).catch((error) => error),
   ]
+
   is(await client.query.sum(), 11)
   equal(
     failures.map(({ code, outcome }) => `${code} ${outcome}`),
@@ -109,7 +111,9 @@ test('a retry that takes another branch, or a call that expires halfway, applies
 
 test('the cursor of a full page names no skipped row', async () => {
   await using group = await DevGroup.open(till, options)
+
   await using client = connect<typeof till>(group.url(1), patient)
+
   equal(await client.query.rows({ limit: 1 }), { items: ['a'], cursor: 'a' })
 })
 
@@ -120,9 +124,12 @@ test('a version that would bypass a schema, lose its routes or admit everybody i
     previous: machine,
     inputs: { add: amount.max(5) },
   })
+
   throws(() => defineService({ ...till.definition, machine: stricter, previous: till }), /commands.branch/)
+
   const routed = defineService({ machine, routes() {} })
   throws(() => defineService({ ...routed.definition, machine: next, previous: routed }), /routes/)
+
   // @ts-expect-error Each operation needs a role.
   const open = define.command({ ...adding, role: null, run() {} })
   throws(() => defineService({ machine, commands: { open } }), /must be a role/)
@@ -143,9 +150,11 @@ test('an upgraded node finds old parts, keeps old methods, and fails at its star
     })
     return combineServices({ name: 'all', version: 2, previous: first, parts: { till: part, user } })
   }
+
   await using group = await DevGroup.open(first, options)
   await group.crash(1)
   match(`${await group.restart(1, upgrade('primary')).catch(String)}`, /quorate_primary/)
+
   await group.restart(1, upgrade('own'))
   await group.node(1).replica.ready()
   is((await group.node(1).app.inject('/queries/till/sum')).statusCode, 200)
@@ -162,6 +171,7 @@ test('the rejected promise of a deferred function is logged', async () => {
     await client.submit.branch(1)
     break
   }
+
   await waitUntil(() => `${lines}`.includes('late cleanup'))
 })
 

@@ -23,6 +23,7 @@ const machine = defineMachine({
   reducers: {
     post({ letters }, keys, ctx) {
       if (keys.length === 0) throw ctx.rejection('empty', 'There are no keys')
+
       for (const key of keys) {
         letters.set(key, {
           key,
@@ -31,6 +32,7 @@ const machine = defineMachine({
         })
         ctx.emit({ key })
       }
+
       return keys.length
     },
     remove({ letters }, key, ctx) {
@@ -175,6 +177,7 @@ test.before(async (context) => {
   context.group = await DevGroup.open(service, { log, limits: { ...patientLimits, streamsPerClientMax } })
   context.client = connectTo(context.group.url(1))
 })
+
 test.after(async ({ group, client }) => {
   await client.close()
   await group.close()
@@ -212,9 +215,11 @@ test('commands, queries, lists and watches have the types and only the fields of
   const listed = await toArray(client.list.letters({ prefix: 'typed' }))
   const tail = client.watch.tail({ prefix: 'typed' })
   const { value: watched } = await tail.next()
+
   await tail.return()
   const expected = { key: 'typed', text: '' }
   equal([sent, received, listed, watched], [{ sent: 1, node: 1 }, expected, [expected], expected])
+
   true satisfies Same<typeof sent, { sent: number; node: number }>
   true satisfies Same<typeof received, typeof expected | undefined>
   true satisfies Same<typeof listed, (typeof expected)[]>
@@ -234,18 +239,21 @@ test('a wrong result and an error in a query or feed have their own codes', asyn
 
 test('until wakes only for a change of what it has read', async ({ client }) => {
   const [a, b] = ['a', 'b'].map((key) => client.query.receive({ key }, { holdMs }))
+
   await waitUntil(() => seen.selects.includes('a') && seen.selects.includes('b'))
   const before = count(seen.selects, 'a')
   await client.submit.send('other')
   await client.submit.post(['b'])
   is((await b)?.key, 'b')
   is(count(seen.selects, 'a'), before)
+
   await client.submit.post(['a'])
   is((await a)?.key, 'a')
 })
 
 test('until returns the current value after holdMs, and without holdMs', async ({ client, group }) => {
   is(await client.query.receive({ key: 'never' }, { holdMs: 20 }), undefined)
+
   seen.selects.length = 0
   is(await client.query.receive({ key: 'never' }), undefined)
   equal(await (await post(`${group.url(1)}/queries/mail/receive`, { key: 'never' })).json(), {})
@@ -259,30 +267,40 @@ test('a page respects the limit, omits skipped entries, and has no cursor if not
   await client.submit.post(['p/1a', 'p/2b', 'p/3a', 'p/4b'])
   const first = await client.query.letters({ prefix: 'p/', limit: 2 })
   equal([keysOf(first), first.cursor], [['p/1a', 'p/2b'], 'p/2b'])
+
   const last = await client.query.letters({ prefix: 'p/', limit: 2, cursor: 'p/2b' })
   equal([keysOf(last), last.cursor], [['p/3a', 'p/4b'], null])
+
   const found = await client.query.letters({ prefix: 'p/', limit: 2, suffix: 'a' })
   equal([keysOf(found), found.cursor], [['p/1a', 'p/3a'], null])
+
   const items = await toArray(client.list.letters({ prefix: 'p/', limit: 1, suffix: 'b' }))
   equal(keysOf({ items, cursor: null }), ['p/2b', 'p/4b'])
 })
 
 test('a page of long items has fewer than the limit', async ({ client }) => {
   const keys = ['long/1', 'long/2', 'long/3']
+
   await client.submit.post(keys)
   const page = await client.query.letters({ prefix: 'long/' })
+
   equal([keysOf(page), page.cursor], [['long/1', 'long/2'], 'long/2'])
   is((await toArray(client.list.letters({ prefix: 'long/' }))).length, 3)
+
   for (const key of keys) await client.submit.remove(key)
 })
 
 test('a feed learns which rows have changed since its last call', async ({ client }) => {
   const changes = client.watch.changes()
+
   is((await changes.next()).value, null)
+
   await client.submit.post(['c/1'])
   equal((await changes.next()).value, ['c/1'])
+
   await client.submit.post(Array.from({ length: 300 }, (_, i) => `many/${i}`))
   is((await changes.next()).value, null)
+
   await changes.return()
 })
 
@@ -319,11 +337,14 @@ test('deferred functions run when open throws, and the client gets the error', a
 
 test('deferred functions run when the quota rejects the stream', async ({ group }) => {
   const responses: Response[] = []
+
   for (let i = 0; i <= streamsPerClientMax; i++) {
     responses.push(await post(`${group.url(2)}/watches/mail/probe`, 'quota'))
   }
+
   const closed = count(seen.closed, 'quota')
   for (const { body } of responses) await body?.cancel()
+
   equal([responses.map(({ status }) => status), closed], [[...Array(streamsPerClientMax).fill(200), 429], 1])
 })
 
@@ -332,13 +353,16 @@ test('the namespace is in each path, and a rejection is recognized with any stat
   group,
 }) => {
   const statusOf = async (path: string, input: unknown) => (await post(group.url(1) + path, input)).status
+
   is(await statusOf('/queries/mail/half', 2), 200)
   is(await statusOf('/queries/half', 2), 404)
   is(await statusOf('/commands/mail/remove', 'nothing'), 404)
   is(await statusOf('/commands/mail/post', []), 409)
+
   const error = await errorOf(client.submit.remove('nothing'))
   equal(client.isRejection(error, 'not-found') && error.data, { key: 'nothing' })
   ok(!client.isRejection(error, 'empty'))
+
   await using lost = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
   const missing = await errorOf(lost.submit.remove('nothing'))
   equal([missing.code, lost.isRejection(missing)], ['no-such-route', false])
@@ -350,7 +374,9 @@ test('concurrency limits the effects that each node performs', async ({ client, 
   await Promise.all(group.nodes.map(({ service }) => service.barrier()))
   const { started } = deliveries
   deliveries.mayFinish = true
+
   is(started, 6)
+
   await waitUntil(() => deliveries.started === 10)
 })
 
@@ -359,12 +385,15 @@ test('a watch with resume continues at another node, without a gap or a repetiti
   group,
 }) => {
   await using roaming = connectTo(group.url(3), group.url(2))
+
   await client.submit.send('r/1')
   const tail = roaming.watch.tail({ prefix: 'r/' }, { resume: ({ key }) => ({ prefix: 'r/', after: key }) })
   is((await tail.next()).value?.key, 'r/1')
+
   await group.crash(3)
   await client.submit.post(['r/2', 'r/3'])
   equal([(await tail.next()).value?.key, (await tail.next()).value?.key], ['r/2', 'r/3'])
+
   await tail.return()
 })
 

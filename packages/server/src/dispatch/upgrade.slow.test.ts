@@ -52,6 +52,7 @@ test.before(async (context) => {
   })
   await group.createToken('developer', { role: 'operator', token: 'secret' })
   context.group = group
+
   for (const [nodeid, service] of [
     [1, withPrevious],
     [2, withoutPrevious],
@@ -61,6 +62,7 @@ test.before(async (context) => {
     await group.node(nodeid).replica.ready()
   }
 })
+
 test.after(({ group }) => group.close())
 
 test('an input has the limit of the running version', async ({ group }) => {
@@ -70,7 +72,9 @@ test('an input has the limit of the running version', async ({ group }) => {
 
 test('a version without `previous` is refused, instead of waiting for ever', async ({ group }) => {
   const machine = defineMachine({ ...one.definition, version: 2 })
+
   const error = await group.restart(3, defineService({ machine })).catch((each) => each)
+
   ok(/'previous'/.test(error?.message))
 })
 
@@ -86,6 +90,7 @@ async function status(
     headers: { authorization: 'Bearer secret', 'content-type': 'application/json' },
     body: JSON.stringify(input),
   })
+
   await response.body?.cancel()
   return response.status
 }
@@ -97,10 +102,12 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
     setting: { name: 'http.deadlineMs' },
     logState: { index: replica.history.last },
   }
+
   // The machine has no table.
   const queries = Object.keys(app.swagger().paths ?? {}).flatMap(
     (path) => /^.queries.admin.(?!rows)(.*)/.exec(path)?.[1] ?? [],
   )
+
   ok(queries.length > 10)
   for (const name of queries) {
     is(await status(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
@@ -125,13 +132,17 @@ test('without the previous service, the node sends its callers to others', async
 
 test('with it, the node answers as the old service, and a key survives the switch', async ({ group }) => {
   await using client = connect<typeof withPrevious>(group.url(1), { responseTimeoutMs: 60_000 })
+
   equal([await status(group, 1, '/commands/reset'), await status(group, 1, '/commands/double')], [200, 503])
+
   const add = () => client.submit.add(5, { idempotencyKey: 'k' })
   equal([await add(), await client.query.sum(undefined, { stale: true })], [5, 5])
+
   await group.crash(3)
   await group.restart(3, withPrevious)
   equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
   is(await status(group, 1, '/commands/reset'), 404)
+
   const events: GroupEvent[] = (await group.node(1).app.inject('/queries/admin/timeline')).json().result
   equal(
     events.filter(({ kind }) => kind === 'migration').map(({ facts }) => facts),

@@ -40,8 +40,10 @@ import { openNode } from './node.ts'
 
 interface Context {
   folder: string
+
   /** The maps of the nodes 1 to 3. */
   maps: readonly MemoryMap[]
+
   open: (options?: DevOptions) => Promise<CounterGroup>
   group: CounterGroup | undefined
 }
@@ -64,6 +66,7 @@ test.before.each(async (context) => {
     return context.group
   }
 })
+
 test.after.each(async (context) => {
   await context.group?.close()
   context.group = undefined
@@ -95,19 +98,24 @@ test('a delayed answer is given up when its client disconnects', async (context)
   const url = (await context.open()).url(1)
   const client = new AbortController()
   const response = fetch(`${url}/queries/counted?holdMs=50000`, { signal: client.signal })
+
   await untilPolling(context, 1, 1)
   client.abort()
+
   is(await response.then(Boolean, () => false), false)
+
   await untilPolling(context, 1, 0)
 })
 
 test('many requests on one connection leave no listeners behind', async (context) => {
   const warnings: Error[] = []
   const warn = (warning: Error): void => void warnings.push(warning)
+
   process.on('warning', warn)
   const url = (await context.open()).url(1)
   for (let n = 0; n < 30; n++) await (await fetch(`${url}/queries/counted?holdMs=1`)).text()
   process.off('warning', warn)
+
   equal(warnings, [])
 })
 
@@ -116,28 +124,37 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   const url = group.url(3)
   const waits = fetch(`${url}/queries/counted?holdMs=50000`)
   const stream = await fetch(`${url}/watches/changes`)
+
   await untilPolling(context, 3, 1)
   await setDeadline(context, 200)
   group.network.partition([[1, 2], [3]])
   const sentAway = await waits
   await setDeadline(context, patientLimits.deadlineMs)
+
   for (const refused of [sentAway, await add(url), await fetch(`${url}/value`)]) {
     const { code, message, outcome } = await errorOf(refused)
+
     equal([refused.status, code, outcome], [503, 'no-quorum', 'unapplied'])
     match(message, 'Ask another node')
     equal([refused.headers.get('retry-after'), refused.headers.get('quorate-node')], ['1', '3'])
   }
-  const [unready, unhealthy] = [await fetch(`${url}/readyz`), await fetch(`${url}/healthz`)]
+
+  const unready = await fetch(`${url}/readyz`)
+  const unhealthy = await fetch(`${url}/healthz`)
   equal([unready.status, unhealthy.status], [503, 503])
+
   const { message } = await errorOf(unready)
   equal(await errorOf(unhealthy), { code: 'no-quorum', message, blockedNode: 3 })
   match(message, /nodes 1, 2 are missing, or this node is cut off/)
+
   const stale = await fetch(`${url}/value?stale=true`)
   equal([stale.status, stale.headers.get('quorate-stale')], [200, 'true'])
   is((await fetch(`${group.url(1)}/value`)).headers.get('quorate-stale'), null)
+
   group.network.heal()
   await group.node(3).replica.ready()
   equal([(await add(url)).status, (await fetch(`${url}/readyz`)).status], [200, 200])
+
   await group.node(3).app.close()
   const events = [...(await stream.text()).matchAll(/^event: (?!position)(.*)$/gm)].map(([, name]) => name)
   equal(events.slice(0, 3), ['value', 'no-quorum', 'value'])
@@ -145,9 +162,11 @@ test('without a majority, commands and long polls fail, and stale reads are mark
 
 test('a node whose Corosync is down says so', async (context) => {
   const group = await context.open()
+
   await setDeadline(context, 200)
   group.network.crashNode(3)
   await waitUntil(() => !group.node(3).replica.status.primary)
+
   equal(await errorOf(await fetch(`${group.url(3)}/healthz`)), {
     code: 'corosync-down',
     message: 'Corosync is down on this host. Start it: systemctl start corosync',
@@ -157,19 +176,24 @@ test('a node whose Corosync is down says so', async (context) => {
 
 test('a node is unhealthy if its group does not answer', async (context) => {
   const group = await context.open()
+
   await setDeadline(context, 200)
   group.network.withhold(1)
+
   is((await errorOf(await fetch(`${group.url(1)}/healthz`))).code, 'no-response')
   is(group.node(1).replica.status.primary, true)
+
   group.network.release(1)
 })
 
 test('a command right after the loss of the majority fails within its deadline', async (context) => {
   const group = await context.open()
+
   await setDeadline(context, 200)
   group.network.partition([[1, 2], [3]])
   await waitUntil(() => !group.node(3).replica.status.primary)
   const { code, outcome } = await errorOf(await add(group.url(3)))
+
   equal([code, outcome], ['no-quorum', 'unapplied'])
 })
 
@@ -177,9 +201,11 @@ test('a node that shuts down answers its waiting clients, and accepts no more', 
   const group = await context.open()
   const url = group.url(1)
   const waits = fetch(`${url}/queries/counted?holdMs=50000&stale=true`)
+
   await untilPolling(context, 1, 1)
   await group.node(1).close()
   const { status, headers } = await waits
+
   equal([status, headers.get('connection')], [200, 'close'])
   is(await fetch(`${url}/healthz`).then(Boolean, () => false), false)
 })
@@ -196,6 +222,7 @@ test('a client that is busy while a node shuts down learns the outcome of each c
         : request
     is((await nodes.ask(next)).status, 200)
   }
+
   await Promise.all(clients.map(change))
   let isClosed = false
   const busy = clients.map(async (nodes) => {
@@ -210,15 +237,19 @@ test('a client that is busy while a node shuts down learns the outcome of each c
 
 test('a second call of close also waits until the node is closed', async (context) => {
   const { replica, close } = (await context.open()).node(1)
+
   void close()
   await close()
+
   is(replica.status.ended?.code, 'Closed')
 })
 
 test('a node without a URL (its IPv6 address has a zone) still shows its status, and refuses unknown host names', async (context) => {
   const group = await context.open({ host: '0.0.0.0', addresses: ['fe80::1%eth0'] })
   const { app } = group.node(1)
+
   const { statusCode, payload } = await app.inject('/queries/admin/status')
+
   equal([statusCode, JSON.parse(payload).result.nodes[0].url], [200, null])
   is((await app.inject({ url: '/value', headers: { host: 'other.example' } })).statusCode, 403)
 })
@@ -244,6 +275,7 @@ test('idle connections and incomplete requests do not keep a node from shutting 
 
 test("the group uses the leader's settings, and each node its own limits", async (context) => {
   const http = { ...patientLimits, streamsPerClientMax: 7 }
+
   await configure(context, { most: 7, http })
   const group = await context.open()
   const { replica, service } = group.node(2)
@@ -253,6 +285,7 @@ test("the group uses the leader's settings, and each node its own limits", async
   await configured(7)
   is((await add(group.url(3), 8)).status, 507)
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
+
   await configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
   await configured(8)
   equal([service.limits.streamsPerClientMax, replica.admin.bounds.limits.openCommandsMax], [1_000, 300])
@@ -274,13 +307,16 @@ function askTls(url: string): Promise<readonly [number | undefined, string | und
 test('a certificate can be renewed while the node runs', async (context) => {
   const paths = certify(context.folder, 'first')
   const tls = new Tls(paths)
+
   const url = (await context.open({ tls })).url(1)
   match(url, /^https:/)
   equal(await askTls(url), [200, 'first'])
+
   const second = certify(context.folder, 'second')
   copyFileSync(second.cert, paths.cert)
   throws(() => tls.reload(), /Cannot use certificate .*first\.crt/)
   equal(await askTls(url), [200, 'first'])
+
   copyFileSync(second.key, paths.key)
   tls.reload()
   equal(await askTls(url), [200, 'second'])
@@ -293,13 +329,16 @@ test('over TLS, a long answer is sent in short parts, so that the node does not 
     void app.get('/long', allow('reader'), (_, reply) => reply.type('text/plain').send('x'.repeat(length)))
   const tls = new Tls(certify(context.folder, 'slow'))
   const node = await openNode(defineService({ machine: counter, routes }), { ...alone(), tls })
+
   try {
     const arrival = once(node.app.server, 'request')
     const asked = request(`${await node.listen(0)}/long`, { rejectUnauthorized: false }).end()
     const [response] = await once(asked, 'response')
     const [{ socket }] = await arrival
+
     // Wait until the buffers of the connection are full.
     await waitUntil(() => socket.writableLength > 0)
+
     is(socket.writableLength < 500_000, true)
     equal([(await text(response)).length, response.headers['content-length']], [length, `${length}`])
   } finally {
@@ -319,14 +358,17 @@ const service = counterService
 test('a host name with several addresses gets one listener', async () => {
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
+
   // Resolves localhost to two addresses, as on hosts where it also stands for ::1.
   const several = (host: string, ...rest: unknown[]): void => {
     const tell = rest.pop() as (error: null, ...found: unknown[]) => void
     if (rest.length > 0) tell(null, addresses)
     else tell(null, host === 'localhost' ? '127.0.0.1' : host, 4)
   }
+
   const node = await openNode(service, alone())
   Object.assign(dns, { lookup: several })
+
   try {
     const { port } = new URL(await node.listen(0, 'localhost'))
     const responses = addresses.map(({ address }) =>
@@ -344,7 +386,9 @@ test('a node closes its replica even if its routes fail to close', async () => {
     throw new Error('a bug')
   }
   const routes = (app: Routes): void => void app.addHook('onClose', fail)
+
   const { close, replica } = await openNode(defineService({ machine: counter, routes }), alone())
+
   match(`${await close().catch((error: Error) => error)}`, 'a bug')
   is(replica.status.ended?.code, 'Closed')
 })
@@ -353,13 +397,16 @@ test('a node that fails to open leaves nothing behind', async () => {
   // The second call of `track` comes after the replica was opened.
   let tracked = 0
   const failing = new MemoryMap()
+
   failing.track = async () => {
     if (++tracked === 2) throw new Error('no map')
     return { entries: [], stop: () => undefined }
   }
+
   const options = alone()
   const opening = openNode(service, { ...options, map: failing })
   match(`${await opening.catch((error: Error) => error)}`, 'no map')
+
   // The new replica becomes ready only if the first one was closed, because both need the vote of this node.
   const node = await openNode(service, options)
   await node.replica.ready()
@@ -376,14 +423,20 @@ test('a bug of the machine is logged with its stack', async () => {
       throw new Error('a bug')
     },
   })
+
   const logged = new PassThrough()
   const node = await openNode(defineService({ machine }), { ...alone(), log: pino(logged) })
+
   for await (const line of createInterface(logged)) {
     const { event, err } = JSON.parse(line)
+
     if (event?.notice !== 'machine-failed') continue
+
     match(err.stack, /a bug\n +at .*node\.long\.test/)
+
     break
   }
+
   await node.close()
 })
 
@@ -393,6 +446,7 @@ test('a node can serve the parts of a combined machine, each with its own state 
   const pair = combineServices({ name: 'pair', version: 1, parts: { left: part, right: part } })
   const group = await DevGroup.open(pair, { ...withMaps(context), log: null })
   await waitUntil(() => group.node(2).replica.state.left.settings.most === 1)
+
   const added = (['left', 'right'] as const).map((name) =>
     group
       .node(2)
@@ -400,7 +454,9 @@ test('a node can serve the parts of a combined machine, each with its own state 
       .submit.add(2)
       .catch(({ code }) => code),
   )
+
   equal(await Promise.all(added), ['too-high', 2])
+
   await group.close()
 })
 

@@ -51,6 +51,7 @@ class Group {
       this.window.measure(next.sender, 'add', next.costMs)
       this.window.leave(next.sender, 'add')
     }
+
     return workMsMax
   }
 }
@@ -58,66 +59,82 @@ class Group {
 test('waiting clients get equal shares of the applying time, whatever their commands cost', async () => {
   const group = new Group()
   const costsMs = { ann: 100, bob: 10, eve: 1 }
+
   for (const [name, costMs] of Object.entries(costsMs)) group.submit(name, 8_000 / costMs, costMs)
   await group.apply(() => Object.values(group.spentMs).some((ms) => ms >= 7_000))
   // A client that needs many open commands for its share gets them only after some round trips.
   ok(Math.min(...Object.values(group.spentMs)) >= 6_000, JSON.stringify(group.spentMs))
+
   await group.apply()
   equal(group.spentMs, { ann: 8_000, bob: 8_000, eve: 8_000 })
 })
 
 test('the open commands cost 250 ms, also if each has another client', async () => {
   const group = new Group()
+
   for (let client = 0; client < 100; client++) group.submit(`${client}`, 1, 25)
+
   is(await group.apply(), 250)
 })
 
 test('a command that costs more than the whole window runs alone', async () => {
   const group = new Group()
+
   group.submit('ann', 12, 1_000)
+
   is(await group.apply(), 1_000)
   equal(group.spentMs, { ann: 12_000 })
 })
 
 test('each cheap command makes room for two', async () => {
   const group = new Group()
+
   group.submit('ann', 20, 1)
   await group.apply(() => group.spentMs['ann'] === 4)
   await turn()
+
   is(group.open.length, 8)
+
   await group.apply()
 })
 
 test('a new client cannot fill the room that the cheap commands of another have made', async () => {
   const group = new Group()
+
   group.submit('ann', 200, 0)
   await group.apply()
   group.submit('bob', 20, 100)
   await turn()
+
   is(group.open.length, 4)
+
   await group.apply()
 })
 
 test('a waiting command fails as unapplied if its client has left', async () => {
   const group = new Group()
   const controller = new AbortController()
+
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1, controller.signal)
   controller.abort()
   group.submit('bob', 1, 1, controller.signal)
   await waitUntil(() => group.failures.length === 2)
   equal(group.failures, ['Aborted unapplied', 'Aborted unapplied'])
+
   await group.apply()
   equal(group.spentMs, { ann: 5 })
 })
 
 test('in a stall, waiting commands fail as unapplied, so that their clients can ask another node', async () => {
   const group = new Group()
+
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1)
   const stall = new QuorateError('DeadlineExceeded', 'No response', { outcome: 'unknown' })
   group.window.leave(createSender('ann'), 'add', stall)
   await turn()
+
   equal(group.failures, Array(2).fill('DeadlineExceeded unapplied'))
   is(group.window.enter(createSender('ann'), 'add'), null)
 })
@@ -131,9 +148,11 @@ test('a client has at most 128 open commands, however many names they have', asy
     await turn()
     open -= 1
   }
+
   await Promise.all(
     Array.from({ length: 8_000 }, (_, place) => window.run(createSender('ann'), `name-${place % 4}`, submit)),
   )
+
   ok(openMax <= 128, `${openMax}`)
 })
 

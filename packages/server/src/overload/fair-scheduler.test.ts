@@ -18,6 +18,7 @@ async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[
       nowMs += costMs
     })
   }
+
   const groups = [done.splice(0).join(' ')]
   while (groups.at(-1) !== '') groups.push(await turn().then(() => done.splice(0).join(' ')))
   return groups.slice(0, -1)
@@ -50,6 +51,7 @@ test('the work that has paused last resumes first, so that few answers are half-
 
 test('waiting work gives way to new connections, but only for the time of a turn', async () => {
   const scheduler = new FairScheduler()
+
   scheduler.hasTime()
   nowMs += turnMs
   let isDone = false
@@ -62,13 +64,16 @@ test('waiting work gives way to new connections, but only for the time of a turn
     nowMs += turnMs / 5
     await turn()
   }
+
   is(accepted, 6)
 })
 
 test('a task that has waited knows its client, and its error reaches the caller', async () => {
   const scheduler = new FairScheduler()
+
   scheduler.hasTime()
   nowMs += turnMs
+
   const fail = (): never => {
     throw new Error(`failed for ${scheduler.client}`)
   }

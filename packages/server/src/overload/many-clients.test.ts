@@ -16,6 +16,7 @@ test('users and the identities of the group have separate totals', () => {
     () => new RequestError(429, 'too-many-streams', ''),
   )
   const giveBacks: (() => void)[] = []
+
   const fill = (prefix: string): number => {
     for (let count = 0; count < 1000; count++) {
       try {
@@ -27,7 +28,9 @@ test('users and the identities of the group have separate totals', () => {
     }
     return Number.POSITIVE_INFINITY
   }
+
   equal([fill('user:'), fill('token')], [20, 100])
+
   for (const giveBack of giveBacks.splice(0, 3)) giveBack()
   equal([fill('other'), fill('user:other')], [0, 3])
 })
@@ -47,7 +50,9 @@ for (const [many, one] of [
         order.push(client)
         while (scheduler.hasTime());
       })
+
     await Promise.all([...[...'0123456789'].map((name) => many + name), one].map(useTurn))
+
     ok(order.indexOf(one) <= 2, `${order}`)
   })
 }
@@ -57,8 +62,10 @@ test('users who fill the memory for calls lose their own connections, although a
   const lost: string[] = []
   const hold = (client: string, bytes: number): void =>
     memory.set({ client, disconnect: () => lost.push(client) }, bytes)
+
   for (let count = 0; count < 39; count++) hold(`identity user:${count}`, 20_000)
   hold('identity root', 100_000)
+
   equal([lost.length, lost.includes('identity root')], [9, false])
 })
 
@@ -74,8 +81,10 @@ function fillWithStrangers() {
 
 test('strangers lose their connections first, unless they keep little', () => {
   const { memory, lost, hold } = fillWithStrangers()
+
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   equal([lost.length > 200, lost.includes('identity root')], [true, false])
+
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   const strangers = 300 - lost.filter((client) => client !== 'identity root').length
   ok(strangers >= 20 && strangers <= 21 && memory.bytes <= memory.bytesMax, `${strangers}`)
@@ -90,17 +99,22 @@ test('the unread responses of strangers do not delay the long responses of an id
     hold(call.client, length)
     sent += 1
   }
+
   for (let count = 0; count < 5; count++) {
     void backpressure.respond(call, { requestBytes: 0, build: () => 'x'.repeat(100_000), send })
     await turn()
   }
+
   call.isOpen = false
+
   is(sent, 5)
 })
 
 test('all strangers together reserve only a sixteenth of the memory for calls', () => {
   const memory = new CallMemory(1_600_000)
+
   for (let count = 0; count < 10; count++) memory.reserve(`address ${count}`, 10_000)
+
   throws(() => memory.reserve('address 10', 10_000), /no memory left/)
 })
 

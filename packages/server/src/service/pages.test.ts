@@ -26,6 +26,7 @@ const after = (list: Iterable<PageEntry<number>>, cursor?: string) =>
 test('each cursor of a table continues its list', () => {
   for (const list of lists) {
     const all = after(list())
+
     equal(
       all.map(([, key]) => key),
       [...list()].map(([key]) => key),
@@ -38,6 +39,7 @@ test('each cursor of a table continues its list', () => {
 
 test('no cursor leads out of a list', () => {
   const cursors = ['bigint:0:-1', 'boolean:0:false', 'number:0:-9', 'number:0:9', 'string:0:z']
+
   for (const list of lists) {
     const own = new Map(list())
     for (const cursor of cursors) {
@@ -47,6 +49,7 @@ test('no cursor leads out of a list', () => {
       )
     }
   }
+
   equal(after(table.prefix('b'), ''), after(table.prefix('b')))
   for (const cursor of ['', 'number:0:x', 'bigint:0:1.5', 'object:0:']) {
     throws(

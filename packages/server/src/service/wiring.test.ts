@@ -108,6 +108,7 @@ export async function compileOnly(): Promise<void> {
 
 test('a mistake that the compiler has not seen is reported with its place', () => {
   const when = () => true
+
   for (const [place, options] of [
     ['commands.limit', { commands: { limit } }],
     ['commands.grow', { commands: { grow: { role: 'client', name: 'scoped' } } }],

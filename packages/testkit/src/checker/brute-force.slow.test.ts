@@ -43,6 +43,7 @@ function compare<State, Input, Output>({
   bad: number
 } {
   const counts = { good: 0, bad: 0 }
+
   for (let seed = 1; seed <= histories; seed++) {
     const random = new Random(seed)
     const options = {
@@ -52,15 +53,20 @@ function compare<State, Input, Output>({
       unknownOneIn: random.below(3) * 2,
       reach: 1 + random.below(4),
     }
+
     const real = randomHistory(random, options)
     const history = random.oneIn(4) ? real : spoil(random, real)
+
     const expected = isLinearizableByBruteForce(history, model)
+
     assert.is(checkLinearizable(history, model).verdict, expected ? 'ok' : 'violation', `seed ${seed}`)
     if (history === real) {
       assert.ok(expected, `seed ${seed}: the history of a real object must be linearizable`)
     }
+
     counts[expected ? 'good' : 'bad']++
   }
+
   return counts
 }
 
@@ -78,11 +84,13 @@ test('the checker agrees with a full search on histories of registers', () => {
       return input.type === 'write' ? undefined : true
     }
   }
+
   const input = (random: Random): RegisterInput<number> => {
     const value = random.below(3)
     if (random.oneIn(3)) return { type: 'write', value }
     return random.oneIn(2) ? { type: 'read' } : { type: 'compare-and-set', expected: random.below(3), value }
   }
+
   assertBothKinds(compare({ model: registerModel(0), input, create }))
 })
 
@@ -94,8 +102,10 @@ test('the checker agrees with a full search on histories of counters', () => {
       return value
     }
   }
+
   const input = (random: Random): CounterInput =>
     random.oneIn(2) ? { type: 'read' } : { type: 'add', by: random.below(3) }
+
   assertBothKinds(compare({ model: counterModel(), input, create }))
 })
 
@@ -109,15 +119,18 @@ test('the checker agrees with a full search on histories of locks', () => {
         if (held) holder = null
         return held
       }
+
       if (holder !== null) return null
       holder = owner
       return ++token
     }
   }
+
   const input = (random: Random): LockInput => ({
     type: random.oneIn(2) ? 'acquire' : 'release',
     owner: random.below(2),
   })
+
   assertBothKinds(compare({ model: lockModel(), input, create }))
 })
 

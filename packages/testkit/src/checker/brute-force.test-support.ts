@@ -12,6 +12,7 @@ export function isLinearizableByBruteForce<State, Input, Output>(
     left.every((operation) => !isCompleted(operation)) ||
     left.some((operation) => {
       const others = left.filter((other) => other !== operation)
+
       // `operation` cannot be next: another remaining operation returned before `operation` was invoked.
       if (others.some((other) => latestEffectAt(other) < operation.invokedAt)) return false
       const step = model.step(state, operation.input, operation.output)

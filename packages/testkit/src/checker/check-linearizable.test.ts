@@ -61,7 +61,10 @@ test('once a read during a write has returned the new value, no later read retur
 })
 
 test('operations that do not overlap are not reordered', () => {
-  const [first, second] = [done(1, write(1), undefined, [0, 1]), done(2, write(2), undefined, [2, 3])]
+  const first = done(1, write(1), undefined, [0, 1])
+
+  const second = done(2, write(2), undefined, [2, 3])
+
   assert.is(verdictOf([first, second, done(3, read, 2, [4, 5])]), 'ok')
   assert.is(verdictOf([first, second, done(3, read, 1, [4, 5])]), 'violation')
 })
@@ -82,10 +85,12 @@ test('the order of the operations in the array does not matter', () => {
 
 test('two readers that see two writes in different orders are a violation', () => {
   const writes = [done(1, write(1), undefined, [0, 20]), done(2, write(2), undefined, [0, 20])]
+
   const reader = (client: number, first: number, second: number): RegisterOperation[] => [
     done(client, read, first, [1 + client, 2 + client]),
     done(client, read, second, [11 + client, 12 + client]),
   ]
+
   assert.is(verdictOf([...writes, ...reader(3, 1, 2), ...reader(4, 1, 2)]), 'ok')
   assert.is(verdictOf([...writes, ...reader(3, 1, 2), ...reader(4, 2, 1)]), 'violation')
 })
@@ -112,7 +117,9 @@ test('an operation that takes effect twice is a violation', () => {
 
 test('a read sees writes that ended before it began, even if an earlier read is still open', () => {
   const early = done(1, read, 0, [0, 6])
+
   const written = done(2, write(1), undefined, [2, 3])
+
   assert.is(verdictOf([early, written, done(1, read, 0, [4, 6])]), 'violation')
   assert.is(verdictOf([early, written, done(1, read, 1, [4, 6])]), 'ok')
 })
@@ -140,14 +147,18 @@ test('a write with an unknown outcome takes effect at most once', () => {
 
 test('an addition with an unknown outcome may have taken effect once or never, but not twice', () => {
   const seen = (value: number) => [lost(1, add, 0), done(2, { type: 'read' } as const, value, [5, 6])]
+
   const verdicts = [0, 1, 2].map((value) => checkLinearizable(seen(value), counterModel()).verdict)
+
   assert.equal(verdicts, ['ok', 'ok', 'violation'])
 })
 
 test('if different sets of operations with unknown outcomes lead to the same state, each set is tried', () => {
   const two = { type: 'add', by: 2 } as const
   const see = (value: number, at: number) => done(9, { type: 'read' } as const, value, [at, at + 1])
+
   const history = [lost(1, add, 0), lost(2, add, 0), lost(3, two, 0), see(2, 1), see(3, 3)]
+
   assert.is(checkLinearizable(history, counterModel()).verdict, 'ok')
 })
 
@@ -163,7 +174,9 @@ test('keys are independent, and the violation names its key', () => {
     done(1, write(1, 'bad'), undefined, [0, 1]),
     done(2, { type: 'read', key: 'bad' } as const, 0, [2, 3]),
   ]
+
   const result = checkLinearizable(history, registerModel(0))
+
   assert.is(result.verdict === 'violation' && result.key, 'bad')
 })
 
@@ -173,7 +186,9 @@ test('without `key` in the model, all operations are about one object', () => {
     done(1, write(1, 'a'), undefined, [0, 1]),
     done(2, { type: 'read', key: 'b' } as const, 0, [2, 3]),
   ]
+
   const result = checkLinearizable(history, oneRegister)
+
   assert.is(result.verdict === 'violation' && result.key, undefined)
   assert.is(checkLinearizable(history, registerModel(0)).verdict, 'ok')
 })
@@ -194,6 +209,7 @@ const hopeless: RecordedOperation<CounterInput, number>[] = [
 
 test('a history that exceeds the step limit is `too-large`, and never `ok`', () => {
   const result = checkLinearizable(hopeless, counterModel(), { stepsMax: 10_000 })
+
   assert.is(result.verdict, 'too-large')
   assert.is(result.steps, 10_000)
   assert.match(result.verdict === 'too-large' ? result.explanation : '', /41 operations .* 10000 steps/)
@@ -201,7 +217,9 @@ test('a history that exceeds the step limit is `too-large`, and never `ok`', () 
 
 test('a violation of one key is reported even if another key is too large', () => {
   const bad = done<CounterInput, number>(1, { type: 'read', key: 'bad' }, 1, [0, 1])
+
   const result = checkLinearizable([...hopeless, bad], counterModel(), { stepsMax: 1000 })
+
   assert.is(result.verdict === 'violation' && result.key, 'bad')
 })
 
@@ -248,8 +266,10 @@ test('10,000 operations take fewer than 20 steps each, even if one of them lasts
     invokedAt: -10,
     returnedAt: 1e6,
   }
+
   const history = [{ ...whole, output: undefined }, ...longHistory(10_000, 1, 0)]
   const { verdict, steps } = checkLinearizable(history, registerModel(0))
+
   assert.is(verdict, 'ok')
   assert.ok(steps < 200_000, `${steps} steps`)
 })
@@ -316,6 +336,7 @@ test('registers compare their values by content', () => {
     ]
     return checkLinearizable(history, registerModel<number[]>([])).verdict
   }
+
   assert.is(verdict([1]), 'ok')
   assert.is(verdict([3]), 'violation')
 })

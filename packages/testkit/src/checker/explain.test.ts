@@ -53,7 +53,9 @@ The state is then 0. No valid order continues with any of these:
 
 test('the explanation of a long history shows only the operations next to the violation', () => {
   const writes = Array.from({ length: 100 }, (_, i) => done(1, write(i), undefined, [2 * i, 2 * i + 1]))
+
   const text = explanationOf([...writes, done(2, read, -1, [500, 501])], registerModel(0))
+
   assert.match(text, /100 of 101 completed/)
   assert.is(text.split('\n').length, 10)
   assert.match(text, /client 1: write 99 /)
@@ -61,7 +63,9 @@ test('the explanation of a long history shows only the operations next to the vi
 
 test('if many operations could be next, the explanation shows some and counts the others', () => {
   const history = Array.from({ length: 20 }, (_, i) => done(i, read, -1, [0, 1]))
+
   const text = explanationOf(history, registerModel(0))
+
   assert.match(text, /and 12 more$/)
 })
 

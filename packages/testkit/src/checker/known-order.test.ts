@@ -12,6 +12,7 @@ import { randomHistory, spoil } from './random-history.test-support.ts'
 
 test('the true order of a history is accepted, and a history that is not linearizable is refused', () => {
   const counts = { ok: 0, violation: 0 }
+
   for (let seed = 1; seed <= 4000; seed++) {
     const random = new Random(seed)
     const applied = new Set<CounterInput>()
@@ -27,13 +28,17 @@ test('the true order of a history is accepted, and a history that is not lineari
         return value
       },
     })
+
     const order = history.filter(({ input }) => applied.has(input))
     assert.is(violationInOrder(order, counterModel()), undefined, `seed ${seed}`)
+
     const spoilt = spoil(random, order)
     const verdict = violationInOrder(spoilt, counterModel()) === undefined ? 'ok' : 'violation'
     if (verdict === 'ok') assert.ok(isLinearizableByBruteForce(spoilt, counterModel()), `seed ${seed}`)
+
     counts[verdict]++
   }
+
   assert.ok(counts.ok > 400 && counts.violation > 400, JSON.stringify(counts))
 })
 
@@ -46,6 +51,7 @@ test('violationInOrder accepts an order that the model allows, even with unknown
     lost(2, add(3), 0),
     done(3, read(), 5, [2, 3]),
   ]
+
   assert.is(violationInOrder(order, counterModel()), undefined)
   assert.is(violationInOrder([], counterModel()), undefined)
 })
@@ -58,6 +64,7 @@ test('violationInOrder checks only the given order, even if another one would be
 
 test('an operation must be applied before every operation that began after its return', () => {
   const order = [done(1, read(), 0, [4, 5]), done(2, read(), 0, [0, 9]), done(3, read(), 0, [1, 2])]
+
   assert.is(
     violationInOrder(order, counterModel()),
     `

@@ -32,9 +32,11 @@ export function randomHistory<Input, Output>(
       input: input(random),
       invokedAt: moment - random.below(reach),
     }
+
     if (!random.oneIn(unknownOneIn)) {
       return { ...operation, output: perform(operation.input), returnedAt: moment + random.below(reach) }
     }
+
     if (random.oneIn(2)) perform(operation.input)
     return { ...operation, output: unknownOutput }
   })
@@ -47,6 +49,7 @@ export function spoil<Input, Output>(
 ): RecordedOperation<Input, Output>[] {
   const completed = history.filter(isCompleted)
   if (completed.length === 0) return [...history]
-  const [victim, donor] = [random.pick(completed), random.pick(completed)]
+  const victim = random.pick(completed)
+  const donor = random.pick(completed)
   return history.map((operation) => (operation === victim ? { ...victim, output: donor.output } : operation))
 }

@@ -9,6 +9,7 @@ import { waitFor, within } from './wait.ts'
 
 test('corosync.conf names every node, and votes that differ from 1', () => {
   const conf = createCorosyncConf([1, 2], { tokenMs: 500, quorum: { votes: { 2: 3 } } })
+
   assert.is(conf.get('nodelist.node.1.nodeid'), '2')
   assert.is(conf.get('nodelist.node.1.ring0_addr'), '10.0.0.2')
   assert.is(conf.get('nodelist.node.0.quorum_votes'), undefined)
@@ -23,6 +24,7 @@ test('the token timeout does not depend on the number of nodes', () => {
 
 test('corosync.conf has the given options of votequorum, and no others', () => {
   const conf = createCorosyncConf([1, 2], { tokenMs: 500, quorum: { twoNode: true, waitForAll: false } })
+
   assert.is(conf.get('quorum.two_node'), '1')
   assert.is(conf.get('quorum.wait_for_all'), '0')
   assert.is(conf.get('quorum.last_man_standing'), undefined)
@@ -79,8 +81,10 @@ for (const payload of ['', 'x', 'even', 'Grüße']) {
       Buffer.from('1480', 'hex'),
       body,
     ])
+
     const whole = packet(17, udp)
     completeChecksum(whole)
+
     assert.is(receiverSum(17, whole.subarray(transportAt)), 0xffff)
   })
 }
@@ -88,7 +92,9 @@ for (const payload of ['', 'x', 'even', 'Grüße']) {
 test('a TCP packet gets a valid checksum', () => {
   const tcp = Buffer.concat([Buffer.alloc(20, 7), Buffer.from('payload')])
   const whole = packet(6, tcp)
+
   completeChecksum(whole)
+
   assert.is(receiverSum(6, whole.subarray(transportAt)), 0xffff)
 })
 
@@ -180,7 +186,9 @@ async function errorOf(promise: Promise<unknown>): Promise<string> {
 
 test('`waitFor` returns the first value that is not undefined, even 0', async () => {
   const found = [undefined, undefined, 0]
+
   const look = (): number | undefined => found.shift()
+
   assert.is(await waitFor({ what: 'it', timeoutMs: 60_000, intervalMs: 1, look, seen: () => '' }), 0)
 })
 

@@ -109,7 +109,9 @@ writing('appends a new key to its section', () => {
 
 writing('creates missing sections, with the link number or subsystem that selects them', () => {
   const conf = parseCorosyncConf('')
+
   conf.set('totem.interface.1.mcastport', 5407).set('logging.logger_subsys.CPG.debug', 'on')
+
   assert.is(
     formatCorosyncConf(conf),
     'totem {\n    interface {\n        linknumber: 1\n        mcastport: 5407\n    }\n}\n' +
@@ -125,6 +127,7 @@ writing('adds a node at the next position, and refuses to skip one', () => {
 
 writing('removes every line of a key and nothing else', () => {
   const conf = parseCorosyncConf('totem {\ntoken: 1\nversion: 2\ntoken: 3\n}\n')
+
   assert.is(conf.delete('totem.token'), true)
   assert.is(conf.delete('totem.token'), false)
   assert.is(formatCorosyncConf(conf), 'totem {\n    version: 2\n}\n')
@@ -186,7 +189,9 @@ test('formatted text is parsed to the same data', () => {
   const messy =
     '# c\nx: 1\ntotem{\nversion:2\n#inner\n\tinterface {\n}\n interface {\nlinknumber: 1\n}\n}\nlogging {\n}\n'
   const conf = parseCorosyncConf(messy)
+
   const written = formatCorosyncConf(conf)
+
   assert.equal(parseCorosyncConf(written).entries, conf.entries)
   assert.is(formatCorosyncConf(parseCorosyncConf(written)), written)
 })
@@ -216,6 +221,7 @@ const mistakes = [
 for (const [text, line, problem] of mistakes) {
   test(`the error names the line and the mistake: ${JSON.stringify(text.slice(0, 40))}`, () => {
     const error = errorIn(text)
+
     assert.is(error.line, line)
     assert.match(error.message, problem)
     assert.match(error.message, new RegExp(`line ${line}:`))

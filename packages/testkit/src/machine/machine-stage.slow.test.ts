@@ -36,7 +36,9 @@ const leases = defineMachine({
 
 test('commands are applied at once, and have the submitting node as their origin', () => {
   const stage = new MachineStage(leases, { nodeids: [1, 2], startMs: 5000 })
+
   is(stage.submit.acquire({ name: 'a', forMs: 10 }), 5000)
+
   stage.from(2).acquire({ name: 'b', forMs: 10 })
   equal(stage.state.holders, { a: 1, b: 2 })
   equal(stage.takeEvents(), [{ acquired: 'a' }, { acquired: 'b' }])
@@ -44,7 +46,9 @@ test('commands are applied at once, and have the submitting node as their origin
 
 test('the changes of a rejected command are undone, and the rejection is thrown', () => {
   const stage = new MachineStage(leases)
+
   stage.submit.acquire({ name: 'a', forMs: 10 })
+
   throws(
     () => stage.submit.acquire({ name: 'a', forMs: 10 }),
     (error: unknown) => error instanceof Rejection && error.code === 'held' && error.data === 'a',
@@ -54,11 +58,13 @@ test('the changes of a rejected command are undone, and the rejection is thrown'
 
 test('advance runs each timer at its own time', () => {
   const stage = new MachineStage(leases, { startMs: 1000 })
+
   stage.submit.acquire({ name: 'a', forMs: 30 })
   stage.submit.acquire({ name: 'b', forMs: 20 })
   stage.takeEvents()
   stage.advance(19)
   equal(stage.takeEvents(), [])
+
   stage.advance(100)
   equal(stage.takeEvents(), [
     { released: 'b', now: 1020 },
@@ -85,8 +91,10 @@ test('a cron timer fires again after its function has thrown, and events of othe
       },
     },
   })
+
   const stage = new MachineStage(machine)
   stage.submit.begin()
+
   for (let minute = 1; minute <= 10; minute++) {
     throws(() => stage.advance(60_000), /a bug/)
     equal(stage.takeEvents(), ['rang'], `minute ${minute}`)
@@ -101,8 +109,10 @@ test('a timer that endlessly schedules itself for the present time is an error',
     timers: { again: (_state, _input, { schedule }) => schedule('again', { afterMs: 0 }, 'again') },
     reducers: { begin: (_state, _input, { schedule }) => schedule('again', { afterMs: 0 }, 'again') },
   })
+
   const stage = new MachineStage(machine)
   stage.submit.begin()
+
   throws(() => stage.advance(1), /schedules itself with \{ afterMs: 0 \} without end/)
 })
 
@@ -120,11 +130,13 @@ test('a test chooses the outcome of an effect', () => {
     },
     reducers: { run: (_state, job: string, { start }) => start(job, 'run', job) },
   })
+
   const stage = new MachineStage(machine)
   for (const job of ['a', 'b', 'c']) stage.submit.run(job)
   stage.endEffect('b', { status: 'done', result: 5 })
   stage.advance(1_000_000)
   stage.endEffect('a', { status: 'lost' })
+
   equal([stage.state.codes, stage.effects], [{ b: 5, a: 'lost' }, ['c']])
   throws(() => stage.endEffect('a', { status: 'lost' }), /No effect with the key 'a'/)
 })
@@ -143,21 +155,26 @@ test('`upgrade` migrates the state to the next version', () => {
     migrate: ({ names }) => ({ names, count: names.length }),
     reducers: { clear: (state) => state.names.splice(0) },
   })
+
   const stage = new MachineStage(machine, { version: 1 })
   stage.previous.submit.add('b')
   equal(stage.previous.state, { names: ['a', 'b'] })
   throws(() => stage.submit.clear(), /the group runs version 1/)
+
   stage.upgrade()
   equal(stage.state, { names: ['a', 'b'], count: 2 })
 })
 
 test('members that have left are reported to onMembership, and cannot submit', () => {
   const stage = new MachineStage(leases, { nodeids: [1, 2, 3] })
+
   stage.setMembers([1, 3])
   equal(stage.state.left, ['2 node-lost'])
+
   stage.advance(3_600_000)
   stage.setMembers([1, 3])
   throws(() => stage.from(2).clock(), /Node 2 is not a member/)
+
   stage.setMembers([1], 'left')
   equal(stage.state.left, ['2 node-lost', '3 left'])
 })
@@ -175,16 +192,19 @@ test('equal commands give equal digests, and different commands different ones',
     stage.submit.acquire({ name: 'a', forMs })
     return stage.digest()
   })
+
   is(digests[0], digests[1])
   is(digests[0] === digests[2], false)
 })
 
 test('timers fire late if they are due while the group has no quorum', () => {
   const stage = new MachineStage(leases, { startMs: 5000 })
+
   stage.submit.acquire({ name: 'a', forMs: 10 })
   stage.takeEvents()
   stage.loseQuorum(1000)
   equal(stage.takeEvents(), [])
+
   stage.advance(0)
   equal(stage.takeEvents(), [{ released: 'a', now: 6000 }])
 })
@@ -204,9 +224,11 @@ test('the time of day follows the clocks of the nodes, and cluster time does not
       times: (_state, _input: null, { now, timeOfDay }) => [now, timeOfDay],
     },
   })
+
   const stage = new MachineStage(clock, { startMs: 5000 })
   stage.submit.wake(65_000)
   stage.setClocks(60_000)
+
   is(stage.state.rang, true)
   equal(stage.submit.times(null), [5000, 65_000])
 })

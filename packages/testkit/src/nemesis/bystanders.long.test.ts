@@ -39,6 +39,7 @@ test('a fault without any work on other hosts does not pass', () => {
 
 test('on a busy host, ended work gets no verdict, and work that survives still counts', () => {
   const { verdict, notJudged, counts } = judge(true, endedOn(2))
+
   equal([verdict, counts], ['undecided', { faults: 1, judged: 1, ended: 0 }])
   match(notJudged.join(), 'job 2')
   is(judge(true, endedOn(1)).verdict, 'ok')
@@ -50,6 +51,7 @@ test('a host is busy if one process waits for a processor for more than half of 
     ringId: '1',
     waitedMs: new Map(waitedMs.entries()),
   })
+
   is(wasBusy(at(0, 5000, 0), at(10_000, 9900, 4900)), false)
   is(wasBusy(at(0, 5000, 0), at(10_000, 5000, 5100)), true)
 })
@@ -58,11 +60,13 @@ test('a single fault touches only its own node, and often outlasts the leases', 
   const nodes = [1, 2, 3, 4]
   const schedule = new Schedule(1, nodes.length, { durable: true })
   const drawn = Array.from({ length: 200 }, () => schedule.nextSingleFault(20_000))
+
   for (const { node, fault } of drawn) {
     const others = nodes.filter((other) => other !== node)
     for (const other of others) equal(nodeCondition(other, [fault]), nodeCondition(other, []))
     ok(connectedGroups(nodes, [fault]).some((group) => others.every((other) => group.includes(other))))
   }
+
   is(new Set(drawn.map(({ fault }) => fault.kind)).size, 9)
   equal(new Set(drawn.map(({ lastsMs }) => lastsMs === 20_000)), new Set([true, false]))
 })

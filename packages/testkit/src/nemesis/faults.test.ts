@@ -28,7 +28,9 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
+
     equal(new Set(faults.map(({ kind }) => kind)).size, 14)
+
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
@@ -45,7 +47,9 @@ test('all processes are killed at once only if replicas have a storage', () => {
 
 test('faults are sorted by their beginning, may overlap, and have a duration', () => {
   const episodes = draw(2, 3)
+
   ok(episodes.some(({ faults: [first, second] }) => first && second && first.lastsMs > second.beginMs))
+
   for (const { faults } of episodes) {
     const begins = faults.map(({ beginMs }) => beginMs)
     equal(
@@ -58,15 +62,20 @@ test('faults are sorted by their beginning, may overlap, and have a duration', (
 
 test('an episode with `shifts` pauses one daemon: first only clients of other nodes send commands, then only those of its node', () => {
   const episodes = draw(4, 3).filter(({ shifts }) => shifts.length > 0)
+
   ok(episodes.length > 50)
+
   for (const { shifts, faults } of episodes) {
     const [{ fault, lastsMs }, ...more] = faults as [ScheduledFault]
+
     equal(more, [])
+
     const node = 'node' in fault ? fault.node : 0
     equal(
       shifts.map(({ working }) => working.includes(node)),
       [false, true],
     )
+
     const [others, own] = shifts as [Shift, Shift]
     ok(others.beginMs < own.beginMs && own.beginMs < lastsMs)
   }
@@ -75,7 +84,9 @@ test('an episode with `shifts` pauses one daemon: first only clients of other no
 test('with `longMs`, some episodes are a single fault of this duration', () => {
   const schedule = new Schedule(5, 3, { durable: true, longMs: 14_000 })
   const episodes = Array.from({ length: 300 }, () => schedule.next())
+
   const long = episodes.filter(({ faults }) => faults[0]?.lastsMs === 14_000)
+
   ok(long.length > 50)
   ok(long.every(({ faults }) => faults.length === 1))
   ok(new Set(faultsOf(long).map(({ kind }) => kind)).size > 5)
@@ -112,6 +123,7 @@ test('a fault affects only its node, and `kill-node` kills both the daemon and t
     { kind: 'pause-replica', node: 1 },
     { kind: 'kill-node', node: 2 },
   ]
+
   equal(nodeCondition(1, faults), { ...fine, replica: 'paused' })
   equal(nodeCondition(2, faults), { ...fine, daemon: 'dead', replica: 'dead' })
   equal(nodeCondition(3, faults), fine)
@@ -137,6 +149,7 @@ test('episodes use both MTUs, and bystanders must survive 1,400 bytes', () => {
 
 test('a process that is both paused and killed is dead, and is paused again when the kill has ended', () => {
   const pause: Fault = { kind: 'pause-daemon', node: 1 }
+
   equal(nodeCondition(1, [pause, { kind: 'kill-daemon', node: 1 }]).daemon, 'dead')
   equal(nodeCondition(1, [{ kind: 'kill-daemon', node: 1 }, pause]).daemon, 'dead')
   equal(nodeCondition(1, [pause]).daemon, 'paused')
@@ -158,6 +171,7 @@ test('if a node has two link faults, the later one applies', () => {
   equal(nodeCondition(1, [slow, lossy]).link, lossy)
   equal(nodeCondition(1, [lossy, slow]).link, slow)
   equal(nodeCondition(2, [slow, lossy]).link, slow)
+
   const cut: LinkFault = { ...lossy, kind: 'cut-direct', lossRatio: 1 }
   equal(nodeCondition(1, [slow, cut]), { ...fine, link: slow, direct: cut })
 })
@@ -176,10 +190,12 @@ test('at most a minority of the replicas may be blank at one time', () => {
 
 test('with three voters, only the killed replica may be killed again until it has caught up', () => {
   const budget = new KillBudget(3)
+
   is(budget.spend(2), true)
   is(budget.spend(2), true)
   is(budget.spend(1), false)
   equal(budget.blank, [2])
+
   budget.restored(2)
   is(budget.spend(1), true)
 })

@@ -29,8 +29,10 @@ test('untilFaultless starts a daemon that has ended by itself', async () => {
     serviceOn: () => new FakeProcess(),
     journal,
   })
+
   daemon.running = false
   await nemesis.untilFaultless()
+
   is(daemon.running, true)
   is(journal.troubles, 0)
 })

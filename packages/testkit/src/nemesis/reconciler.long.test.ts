@@ -22,6 +22,7 @@ class Part {
         this.#end = (error) => (error === undefined ? resolve() : reject(error))
       })
     }
+
     const letter = ([fault]: readonly Fault[]): string =>
       fault && 'groups' in fault ? String.fromCharCode(...fault.groups.flat()) : 'a'
     this.reconciler = new Reconciler(letter, move, ({ message }) => this.errors.push(message))
@@ -39,20 +40,26 @@ class Part {
 
 test('`want` does not move a part that already has the condition, but `renew` moves even a part without faults', async () => {
   const part = new Part()
+
   part.want('a')
   equal(part.moves, [])
+
   part.reconciler.reset()
   equal(part.moves, ['a'])
+
   await part.end()
   await part.reconciler.settled()
 })
 
 test('if several conditions are wanted during a move, only the last one is applied', async () => {
   const part = new Part()
+
   for (const condition of ['b', 'c', 'd']) part.want(condition)
   equal(part.moves, ['b'])
+
   await part.end()
   equal(part.moves, ['b', 'd'])
+
   await part.end()
   await part.reconciler.settled()
   equal(part.moves, ['b', 'd'])
@@ -60,26 +67,32 @@ test('if several conditions are wanted during a move, only the last one is appli
 
 test('a part moves back if its former condition is wanted again during a move', async () => {
   const part = new Part()
+
   part.want('b')
   part.want('a')
   await part.end()
+
   equal(part.moves, ['b', 'a'])
 })
 
 test('a move that fails is reported, and repeated when its condition is wanted again', async () => {
   const part = new Part()
+
   part.want('b')
   await part.end(new Error('no'))
   equal(part.errors, ['no'])
   equal(part.moves, ['b'])
+
   part.want('b')
   equal(part.moves, ['b', 'b'])
+
   let isSettled = false
   const settled = part.reconciler.settled().then(() => {
     isSettled = true
   })
   await new Promise(setImmediate)
   is(isSettled, false)
+
   await part.end()
   await settled
 })

@@ -16,18 +16,24 @@ const settings = { group: 'a', voters: [1] }
 
 test('waitForStatus fails at once if the replica has stopped, unless the test waits for exactly that', async () => {
   const replica = new ReplicaProcess(node, { program, settings })
+
   const error = await replica.waitForStatus('current', ({ primary }) => primary).catch(String)
   match(String(error), /on node 2 has stopped and will not be current: Its disk is full/)
+
   const { primary } = await replica.waitForStatus('ended', ({ ended }) => ended !== null)
   is(primary, false)
+
   await replica.kill()
 })
 
 test('an order fails if the process hangs', async () => {
   const replica = new ReplicaProcess(node, { program, settings, responseTimeoutMs: 50 })
+
   await replica.kill('SIGSTOP')
   const error = await replica.order('status', null).catch(String)
+
   match(String(error), /Waited 50 ms for the process on node 2 to respond to 'status'/)
+
   await replica.kill()
 })
 
@@ -37,7 +43,9 @@ test('a replica waits for its daemon, but exits after an error that cannot pass,
     settings,
     env: { FAILURES: 'CS_ERR_LIBRARY,CS_ERR_TRY_AGAIN,EINVAL' },
   })
+
   const waits = [replica.waitForReport('opened'), replica.waitForStatus('current', ({ primary }) => primary)]
+
   for (const error of await Promise.all(waits.map((wait) => wait.catch(String)))) {
     match(String(error), /on node 2 has exited.*CS_ERR_LIBRARY.*CS_ERR_TRY_AGAIN.*failed with EINVAL/s)
   }

@@ -18,6 +18,7 @@ async function playWith(mishaps: Record<string, (journal: Journal) => void>): Pr
     calm: phase('calm'),
     close: phase('kill'),
   }
+
   const names = ['start', 'beforeEpisode', 'recover', 'judge', 'close']
   const workload = { nemesis, ...Object.fromEntries(names.map((name) => [name, phase(name)])) }
   await play(workload as unknown as Workload, journal, 0)

@@ -19,6 +19,7 @@ function spend(
   for (let afterS = 0; afterS < 1000; afterS++) {
     const { ringId, busy = 0 } = conditions(afterS)
     waitedMs += 1000 * busy
+
     try {
       budget.spend({
         atMs: 1000 * afterS,
@@ -32,11 +33,13 @@ function spend(
       return { afterS, error: error as Error }
     }
   }
+
   throw new Error('The wait did not end within 1,000 s.')
 }
 
 test('on an idle host, a stuck group is reported after the time limit', () => {
   const { afterS, error } = spend(() => ({ ringId: '1.4' }))
+
   is(afterS, 60)
   not.instance(error, NotJudged)
   match(error.message, /^Waited 60 s for a commit\. Time in which .+ is not included\.\nNothing moves\.$/)
@@ -61,6 +64,7 @@ test('time does not count while corosync changes its ring', () => {
 test('a busy host is not a violation, and the error says how long it was busy', () => {
   for (const ringId of ['1.4', undefined]) {
     const { afterS, error } = spend(() => ({ ...(ringId !== undefined && { ringId }), busy: 0.9 }))
+
     is(afterS, 180)
     instance(error, NotJudged)
     match(error.message, /^Liveness was not judged: the host was busy for 162 s of the 180 s spent/)
@@ -69,6 +73,7 @@ test('a busy host is not a violation, and the error says how long it was busy', 
 
 test('a corosync that finds no ring on an idle host is a violation', () => {
   const { afterS, error } = spend(() => ({}))
+
   is(afterS, 180)
   not.instance(error, NotJudged)
   match(error.message, /Corosync had no lasting ring/)

@@ -36,6 +36,7 @@ class WrittenNumbers {
     if (commit < this.completed) {
       this.violations.push(`node ${nodeid}: ${this.completed} writes completed, ${commit} found`)
     }
+
     this.submitted = commit
     this.completed = commit
   }
@@ -148,5 +149,6 @@ export function playNumbered(
     calm: { advance, stepsMax: 20_000, goal: 'rest' },
     ...options,
   })
+
   return { result, processes, numbers }
 }

@@ -9,6 +9,7 @@ const still: RunOptions['start'] = () => ({ event() {}, settle() {} })
 
 test('a run without a violation plays all its steps, and then the calm phase', () => {
   const { result } = playNumbered(1, 300)
+
   assert.is(result.violation, undefined)
   assert.is(result.phase, 'calm')
   assert.is(result.plan.steps.length, 300)
@@ -21,7 +22,9 @@ test('the first violation ends the run, and the steps after it are removed from 
   const afterStep = () => {
     if (++steps === 40) throw new Error('forty')
   }
+
   const { violation, phase, plan } = runPlan({ plan: wholePlan(1, 300), nodes: 3, start: still, afterStep })
+
   assert.is(violation, 'forty')
   assert.is(phase, 'faults')
   assert.equal(plan, wholePlan(1, 40))
@@ -34,14 +37,18 @@ test('an error that a process throws is a violation', () => {
     },
     settle() {},
   })
+
   const { violation, error } = runPlan({ plan: wholePlan(1, 300), nodes: 3, start })
+
   assert.is(violation, 'broken')
   assert.instance(error, Error)
 })
 
 test('a run that does not recover in the calm phase fails', () => {
   const calm = { advance: () => false, stepsMax: 100, goal: 'an end' }
+
   const { violation, phase } = runPlan({ plan: wholePlan(1, 10), nodes: 2, start: still, calm })
+
   assert.is(violation, 'The run did not reach an end within 100 steps.')
   assert.is(phase, 'calm')
 })
@@ -55,10 +62,12 @@ test('a failing run is shrunk to the steps that it needs', () => {
     }
     return playNumbered(0, 0, { nodes: 3, plan, afterStep })
   }
+
   const seed = Array.from({ length: 100 }, (_, each) => each).find(
     (each) => fails(wholePlan(each, 1500)).result.violation === 'both',
   )
   assert.is.not(seed, undefined)
+
   const failing = (plan: RunOptions['plan']) => {
     const { violation, phase } = fails(plan).result
     return violation === 'both' && phase === 'faults'
@@ -71,6 +80,7 @@ test('a failing run is shrunk to the steps that it needs', () => {
 
 test('shrinking leaves an empty plan if no step is needed, and stops after `runsMax` runs', () => {
   assert.equal(shrink(wholePlan(1, 100), () => true).plan.steps, [])
+
   const { runs, isMinimal, plan } = shrink(wholePlan(1, 100), () => false, 20)
   assert.is(runs, 20)
   assert.not(isMinimal)

@@ -34,6 +34,7 @@ async function openAll(clock: VirtualClock): Promise<Alarm[]> {
       clock,
     }),
   )
+
   // A group begins after a timeout, which expires only if the clock is moved.
   await clock.advance(1000)
   return Promise.all(opening)
@@ -44,28 +45,35 @@ test('replicas do the work of a day in a moment, and each timer fires at its own
   const replicas = await openAll(clock)
   const [first] = replicas as [Alarm]
   const startMs = clock.wallMs()
+
   for (const hours of [20, 1]) await first.submit.set(hours * hourMs)
   await clock.advance(hourMs - 1000)
   equal(first.state.rungAt, [])
+
   await clock.advance(24 * hourMs)
   is(clock.wallMs() - startMs, 25 * hourMs - 1000)
+
   for (const { state } of replicas) {
     const hours = state.rungAt.map((atMs) => Math.round((atMs - startMs) / hourMs))
     equal(hours, [1, 20])
   }
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
 test('a cron expression fires on all replicas, even after the member that computed its times has left', async () => {
   const clock = new VirtualClock()
   const [first, second, third] = (await openAll(clock)) as [Alarm, Alarm, Alarm]
+
   await second.submit.every('0 * * * *')
   await clock.advance(3 * hourMs)
   equal(second.state.rungAt.length, 3)
+
   await first.close()
   await clock.advance(10 * hourMs)
   equal(second.state.rungAt.length, 13)
   equal(third.state.rungAt, second.state.rungAt)
+
   await Promise.all([second.close(), third.close()])
 })
 
@@ -73,15 +81,19 @@ test('a cron expression that is not valid is reported, and its timer ends', asyn
   const clock = new VirtualClock()
   const replicas = await openAll(clock)
   const texts: string[] = []
+
   for (const replica of replicas) {
     replica.on('warning', (warning) => {
       if ('text' in warning) texts.push(warning.text)
     })
   }
+
   await replicas[0]?.submit.every('99 * * * *')
   await clock.advance(hourMs)
+
   is(texts.length, 1)
   match(texts[0] as string, /The cron expression '99 \* \* \* \*' is not valid/)
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
@@ -90,10 +102,12 @@ test('if a background timer cancels the next timer, the one after it does not fi
   const firedAt: number[] = []
   const fire = () => firedAt.push(clock.monotonicMs())
   const cancel = clock.setTimer(100, fire)
+
   clock.setTimer(5000, fire)
   clock.setTimer(50, cancel, false)
   await clock.advance(200)
   equal(firedAt, [])
+
   await clock.advance(4800)
   equal(firedAt, [5000])
 })
@@ -104,14 +118,18 @@ test('if a background timer sets a timer without a delay, the new timer fires be
   const fire = () => {
     hasFired = true
   }
+
   clock.setTimer(100, () => clock.setTimer(0, fire), false)
   await clock.advance(100)
+
   ok(hasFired)
 })
 
 test('the time of day can be set', () => {
   const clock = new VirtualClock(5000)
+
   is(clock.wallMs(), 5000)
+
   clock.setWall(1000)
   is(clock.wallMs(), 1000)
   ok(clock.monotonicMs() === 0)

@@ -23,40 +23,52 @@ const startCounters = (driftMax = 0) =>
 
 test('disks keep their content when all processes are killed at once', async () => {
   const cluster = await startCounters()
+
   is(await cluster.service(2).submit.add(3), 3)
+
   for (const nodeid of nodes) cluster.kill(nodeid)
   is(cluster.services.size, 0)
+
   await cluster.repair()
   await cluster.clock.advance(10_000)
   is(await cluster.service(1).submit.add(4), 7)
+
   await cluster.close()
 })
 
 test('a paused process applies no commands, and catches up when it continues', async () => {
   const cluster = await startCounters()
-  const [first, third] = [cluster.service(1), cluster.service(3)]
+  const first = cluster.service(1)
+  const third = cluster.service(3)
+
   cluster.pause(3)
   equal([...cluster.services.keys()], [1, 2])
   throws(() => cluster.service(3), /No service runs on node 3 now/)
+
   await first.submit.add(5)
   await cluster.clock.advance(60_000)
   is(third.state.value, 0)
+
   cluster.continue(3)
   await cluster.clock.advance(10_000)
   is(third.state.value, 5)
+
   await cluster.close()
 })
 
 test('a service that is closed can be started again, even with clocks of different speeds', async () => {
   const cluster = await startCounters(0.01)
+
   await cluster.service(1).submit.add(1)
   const closing = cluster.closeService(1)
   await cluster.clock.advance(10_000)
   await closing
   equal([...cluster.services.keys()], [2, 3])
+
   await cluster.repair()
   await cluster.clock.advance(10_000)
   is(cluster.service(1).state.value, 1)
+
   await cluster.close()
 })
 
@@ -65,9 +77,11 @@ test('`close` kills a process that was paused while its service was closing', as
     close: () => new Promise<void>((done) => void clock.setTimer(1000, done)),
   })
   const cluster = await VirtualCluster.start({ nodes, start })
+
   void cluster.closeService(3)
   cluster.pause(3)
   await cluster.close()
+
   is(cluster.services.size, 0)
 })
 
@@ -76,9 +90,11 @@ test('VirtualCluster.start fails with the error of a service that does not start
     throw new Error('no configuration')
   }
   let error: unknown
+
   await VirtualCluster.start({ nodes, start }).catch((reason) => {
     error = reason
   })
+
   match(String(error), /no configuration/)
 })
 
@@ -89,12 +105,15 @@ test('`repair` throws the error of a failed start once, and then starts the serv
     return { close: async () => {} }
   }
   const cluster = await VirtualCluster.start({ nodes, start })
+
   cluster.kill(2)
   isBroken = true
   match(String(await cluster.repair().catch((reason) => reason)), /no configuration/)
+
   isBroken = false
   await cluster.repair()
   equal([...cluster.services.keys()], nodes)
+
   await cluster.close()
 })
 
@@ -105,9 +124,11 @@ test('`close` throws the error of a failed start that `repair` has not thrown', 
     failures += 1
     throw new Error('no configuration')
   }
+
   const cluster = await VirtualCluster.start({ nodes, start })
   cluster.kill(2)
   for (failures = 0; failures === 0; await cluster.clock.advance(100)) cluster.disturb()
+
   match(String(await cluster.close().catch((reason) => reason)), /no configuration/)
 })
 

@@ -65,18 +65,23 @@ interface StartedAttempt {
 }
 
 const nodes = [1, 2, 3]
+
 /** The longest leap of a clock that a group accepts (docs/protocol, R11.9). */
 const leapMsMax = 5000
+
 /** Minimum time in ms between two leaps. A worker allows for only one leap during a lease (R14.4). */
 const leapEveryMs = 30_000
 
 class Run {
   readonly #random: Random
   readonly #begun = new Set<StartedAttempt>()
+
   /** Highest token with which somebody has worked, by key. */
   readonly #tokens = new Map<string, number>()
+
   readonly problems: string[] = []
   #leaptAtMs = 0
+
   /** Number of attempts that ended because their process had lost the lease. */
   lost = 0
 
@@ -87,6 +92,7 @@ class Run {
   async play(): Promise<Readonly<Record<string, readonly string[]>>> {
     const start = (ports: VirtualPorts, process: VirtualProcess) => this.#start(ports, process)
     const cluster = await VirtualCluster.start({ nodes, start, seed: this.#random.bits32(), driftMax: 0.01 })
+
     for (let round = 0; round < 40 && this.problems.length === 0; round++) {
       for (const [nodeid, replica] of cluster.services) {
         this.#submit(replica)
@@ -94,25 +100,32 @@ class Run {
           replica.setLabels(labelsOfNodes[nodeid]?.filter(() => this.#random.oneIn(2)) ?? [])
         }
       }
+
       cluster.disturb()
       this.#leap(cluster)
+
       // Some faults last longer than a lease.
       await cluster.clock.advance(this.#random.below(this.#random.oneIn(4) ? 25_000 : 2000))
     }
+
     await cluster.repair()
     for (const [nodeid, replica] of cluster.services) replica.setLabels(labelsOfNodes[nodeid] ?? [])
     const replicas = [...cluster.services.values()]
     for (let seconds = 0; seconds < 600 && !isAtRest(replicas); seconds += 10) {
       await cluster.clock.advance(10_000)
     }
+
     const [first, ...others] = replicas.map(({ state }) => state)
     for (const state of others) equal(state, first, 'all replicas have the same state')
+
     const { started = {}, ended = {} } = first ?? {}
+
     for (const [key, count] of Object.entries(started)) {
       if (ended[key]?.length !== count) {
         this.problems.push(`${key} was started ${count} times, but its outcomes are: ${ended[key]}`)
       }
     }
+
     await cluster.close()
     return ended
   }
@@ -139,6 +152,7 @@ class Run {
   async #work(begun: StartedAttempt): Promise<string> {
     const { process, key, attempt } = begun
     this.#begun.add(begun)
+
     try {
       for (let steps = this.#random.below(30); steps > 0; steps--) {
         attempt.signal.throwIfAborted()
@@ -162,9 +176,11 @@ class Run {
     if (labelsOfJobs[key]?.some((label) => !labelsOfNodes[process.nodeid]?.includes(label))) {
       this.problems.push(`${key}: node ${process.nodeid} lacks a label`)
     }
+
     const highest = this.#tokens.get(key) ?? 0
     if (attempt.token < highest) this.problems.push(`${key}: token ${attempt.token} follows ${highest}`)
     this.#tokens.set(key, attempt.token)
+
     for (const other of this.#begun) {
       if (other !== begun && other.key === key && other.process.isRunning && !other.attempt.signal.aborted) {
         this.problems.push(`${key}: the tokens ${attempt.token} and ${other.attempt.token} are valid at once`)
@@ -185,14 +201,20 @@ test('no two processes may perform an effect at the same time, and each effect e
     seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
   const seen = new Set<string>()
   let lost = 0
+
   for (const seed of seeds) {
     const run = new Run(seed)
+
     const ended = await run.play()
+
     equal(run.problems, [], `Seed ${seed}`)
+
     for (const status of Object.values(ended).flat()) seen.add(status)
     lost += run.lost
   }
+
   if (seedAlone !== undefined) return
+
   ok(lost >= runs, `only ${lost} attempts lost their lease`)
   for (const status of ['done', 'failed', 'stopped']) {
     ok(seen.has(status), `${status} is missing in ${[...seen]}`)

@@ -22,7 +22,9 @@ test('if the first timer after a pause kills the process, the next one does not 
     fired++
     self.kill()
   })
+
   process.continue(new Random(1))
+
   is(fired, 1)
 })
 
@@ -32,8 +34,10 @@ test('if the first timer after a pause pauses the process again, the next one fi
     fired++
     self.pause()
   })
+
   process.continue(new Random(1))
   is(fired, 1)
+
   process.continue(new Random(1))
   is(fired, 2)
 })

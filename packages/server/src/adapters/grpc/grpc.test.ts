@@ -44,9 +44,12 @@ test('a node accepts HTTP/2 only if its service speaks gRPC: with TLS, without i
   const ca = await createCa()
   const pair = await certifyNode(ca, 1, ['127.0.0.1'])
   const folder = mkdtempSync(join(tmpdir(), 'quorate-grpc-'))
-  const [cert, key, path] = [join(folder, 'cert.pem'), join(folder, 'key.pem'), join(folder, 'socket')]
+  const cert = join(folder, 'cert.pem')
+  const key = join(folder, 'key.pem')
+  const path = join(folder, 'socket')
   writeFileSync(cert, pair.cert)
   writeFileSync(key, pair.key)
+
   try {
     for (const speaksGrpc of [true, false]) {
       const service = defineService({
@@ -58,17 +61,21 @@ test('a node accepts HTTP/2 only if its service speaks gRPC: with TLS, without i
           if (speaksGrpc) rpc.served = { node, find, requestBytesMax: () => 0, explain: () => null }
         },
       })
+
       const transport = new MemoryNetwork({ nodes: [1] }).node(1)
       const tls = new Tls({ cert, key })
       const node = await openNode(service, { group: 'empty', transport, voters: [1], tls, log: null })
+
       try {
         const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
+
         await node.listenForOperator(path)
         const accepted = {
           tls: await negotiates(port, ca.cert),
           plain: await startsSession(connect(port, '127.0.0.1')),
           operator: await startsSession(connect(path)),
         }
+
         equal(accepted, { tls: speaksGrpc, plain: speaksGrpc, operator: speaksGrpc })
       } finally {
         await node.close()

@@ -19,6 +19,7 @@ test.before(async (context) => {
   const limits = { ...patientLimits, pollsPerClientMax: 2, streamsPerClientMax: 2 }
   context.group = await openCounters({ limits })
 })
+
 test.after(({ group }) => group.close())
 
 const listPaths = async (group: CounterGroup, url: string): Promise<[path: string, methods: object][]> =>
@@ -46,7 +47,9 @@ test('only built-in routes with a given format are hand-written, and only some o
     '/tls/ca',
     '/websocket',
   ]
+
   const all = [...paths.keys()].sort()
+
   ok(all.includes('/commands/admin/drain'))
   equal(
     all.filter((path) => !/^\/(commands|queries|watches)\/admin\//.test(path)),
@@ -64,7 +67,9 @@ test('the OpenAPI document is made only once', async ({ group }) => {
   const make = (): never => {
     throw new Error('made again')
   }
+
   Object.assign(app, { swagger: make })
+
   is((await app.inject('/openapi.json')).payload, payload)
 })
 
@@ -82,9 +87,11 @@ test('an unknown path is answered with 404, and a wrong method with 405 and the 
   group,
 }) => {
   const { app } = group.node(1)
+
   const unknown = await app.inject({ method: 'POST', url: '/nothing' })
   equal([unknown.statusCode, unknown.json().error.code], [404, 'no-such-route'])
   match(unknown.json().error.message, 'POST /nothing')
+
   const refused = await app.inject({ method: 'DELETE', url: '/value' })
   equal([refused.statusCode, refused.json().error.code], [405, 'no-such-method'])
   is(refused.headers.allow, 'POST, GET, HEAD')
@@ -101,6 +108,7 @@ test('a body that is invalid or too large is refused', async ({ group }) => {
     const response = await group.node(1).app.inject({ method: 'POST', url: '/value', headers, payload })
     return [response.statusCode, response.json().error.code]
   }
+
   for (const payload of ['', '{', '[]', '{"by":"1"}']) equal(await send(payload), [400, 'bad-request'])
   equal(await send('by=1', 'application/x-www-form-urlencoded'), [415, 'bad-request'])
   equal(await send(' '.repeat(65_537)), [413, 'body-too-large'])
@@ -108,7 +116,9 @@ test('a body that is invalid or too large is refused', async ({ group }) => {
 
 test('an unknown parameter is refused, and the answer lists the known ones', async ({ group }) => {
   const { app } = group.node(1)
+
   const unknown = await app.inject('/value?stal=1')
+
   match(unknown.json().error.message, /unknown parameter stal; known parameters: stale$/)
   match((await app.inject('/watches/changes?x=1')).json().error.message, /unknown parameter x$/)
   is((await app.inject('/healthz?x=1')).statusCode, 200)
@@ -141,6 +151,7 @@ test('a client that does not read its answers is disconnected', async () => {
   const group = await openCounters({ limits: patientLimits, unreadMs: 200 })
   const { port } = new URL(group.url(1))
   const client = connect(Number(port), '127.0.0.1').on('error', () => {})
+
   // These answers are longer than the buffers of a connection.
   client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
   const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
@@ -189,6 +200,7 @@ test('each client has a limit for delayed answers and one for streams', async ({
 test('streams that wait behind another answer are released when their connection ends', async ({ group }) => {
   const url = new URL(`${group.url(3)}/watches/changes`)
   const socket = connect(Number(url.port), url.hostname)
+
   socket.write('GET /watches/changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
   await once(socket, 'data')
   socket.destroy()
@@ -199,13 +211,16 @@ test('streams that wait behind another answer are released when their connection
     statuses = `${streams.map(({ status }) => status)}`
     return statuses === '200,200'
   })
+
   is(statuses, '200,200')
 })
 
 test('metrics describe the replica and the requests', async ({ group }) => {
   const { app, replica } = group.node(2)
+
   await app.inject('/value')
   const { payload, headers } = await app.inject('/metrics')
+
   match(`${headers['content-type']}`, /^text\/plain; version=/)
   match(payload, `\nquorate_applied_index ${replica.status.applied}\n`)
   match(payload, '\nquorate_primary 1\n')
@@ -214,6 +229,7 @@ test('metrics describe the replica and the requests', async ({ group }) => {
 
 test('while the ring stalls, reads succeed, but /healthz and /time wait', async ({ group }) => {
   const { app } = group.node(2)
+
   group.network.reform([1, 2, 3], { aborted: true })
   const statuses: number[] = []
   const probes = ['/healthz', '/queries/admin/time'].map(async (url) =>
@@ -221,6 +237,7 @@ test('while the ring stalls, reads succeed, but /healthz and /time wait', async 
   )
   for (let count = 0; count < 3; count++) is((await app.inject('/value')).statusCode, 200)
   equal(statuses, [])
+
   group.network.reform([1, 2, 3])
   await Promise.all(probes)
   equal(statuses, [200, 200])

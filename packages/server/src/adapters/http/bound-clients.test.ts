@@ -26,6 +26,7 @@ let running = 0
 let eventLoopTurns = 0
 let costlyReads = 0
 const callMemoryBytesMax = 32 * 1024 * 1024
+
 /** Longer than the buffers of a connection. */
 const longBytes = callMemoryBytesMax / 4
 
@@ -39,6 +40,7 @@ const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
     running -= 1
     return `[${url} ${body} ${others}]`
   })
+
   app.get('/costly', allow(null), () =>
     node.read(() => {
       costlyReads += 1
@@ -46,6 +48,7 @@ const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
       return `${eventLoopTurns}`
     }),
   )
+
   app.get('/text', allow(null), () => longText)
   app.get('/long', allow(null), (_, reply) => reply.send(Buffer.alloc(longBytes)))
 }
@@ -56,6 +59,7 @@ test.before(async () => {
   node = await openNode(defineService({ machine: counter, routes }), { ...options, callMemoryBytesMax })
   port = Number(new URL(await node.listen(0)).port)
 })
+
 test.after(async () => {
   node.app.server.closeAllConnections()
   await node.close()
@@ -78,7 +82,9 @@ async function readCallMemory(): Promise<number> {
 test('pipelined requests are all answered, in order and one at a time', async () => {
   const post = 'POST /echo HTTP/1.1\r\nhost: localhost\r\ncontent-type: text/plain\r\n'
   const round = `${post}content-length: 2\r\n\r\nab${get('/echo?a')}${post}transfer-encoding: chunked\r\n\r\n1\r\nc\r\n0\r\n\r\n`
+
   const responses = await text(send(round.repeat(30) + get('/echo?z', last)))
+
   equal(
     responses.match(/\[.*?\]/g)?.join(''),
     `${'[/echo ab 0][/echo?a  0][/echo c 0]'.repeat(30)}[/echo?z  0]`,
@@ -92,11 +98,13 @@ test('a long text arrives unchanged', async () => {
 test('requests after an unread answer are not even parsed', async () => {
   let parsed = 0
   const count = (): number => parsed++
+
   node.app.server.on('request', count)
   const client = send(get('/long').repeat(1_000))
   await once(client, 'readable')
   node.app.server.off('request', count)
   client.destroy()
+
   is(parsed, 1)
 })
 
@@ -111,17 +119,21 @@ test('costly reads that the group confirms together are made in different turns 
     for (; !isOver; eventLoopTurns++) await turn()
   })()
   const responses = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
+
   isOver = true
   await counting
+
   is(new Set(responses.map(({ payload }) => payload)).size, 10)
 })
 
 test('the node does not make the reads of a client that has left', async () => {
   const before = costlyReads
   const leave = ({ socket }: IncomingMessage): void => void socket.destroy()
+
   node.app.server.prependOnceListener('request', leave)
   await once(send(get('/costly')).resume(), 'close')
   await text(send(get('/costly', last)))
+
   is(costlyReads, before + 1)
 })
 
@@ -129,18 +141,22 @@ test('a plugin can take over a connection, and receives each further byte once',
   node.app.server.once('upgrade', (_, socket) => socket.pipe(socket))
   const client = send(`${get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n')}early `)
   await once(client, 'readable')
+
   is(await text(client.end(get('/late'))), `early ${get('/late')}`)
 })
 
 test('a client with too many unread answers loses connections, and another client does not', async () => {
   const other = send(get('/long', last), '127.0.0.2')
+
   await once(other, 'readable')
   for (let count = 0; count < 8; count++) {
     await once(send(get('/long')), 'readable')
     ok((await readCallMemory()) <= callMemoryBytesMax)
   }
+
   ok((await readCallMemory()) > longBytes)
   ok((await text(other)).length > longBytes)
+
   node.app.server.closeAllConnections()
   await waitUntil(async () => (await readCallMemory()) === 0)
 })

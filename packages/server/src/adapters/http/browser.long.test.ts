@@ -47,11 +47,13 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
     conditions: ['@quorate/source'],
     write: false,
   })
+
   const site = createServer((_, response) =>
     response
       .setHeader('content-type', 'text/html')
       .end(`<script type="module">${outputFiles[0]?.text}</script>`),
   )
+
   const port = await listen(site, 0, '127.0.0.1')
   const group = await DevGroup.open(notes, {
     log: null,
@@ -59,16 +61,21 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
     insecure: false,
     allowedHosts: ['app.example'],
   })
+
   await group.createToken('ann', { role: 'client', token: 'secret' })
   const browser = await chromium.launch({
     executablePath,
     args: ['--no-sandbox', '--host-resolver-rules=MAP app.example 127.0.0.1'],
   })
+
   try {
     const page = await browser.newPage()
+
     await page.exposeFunction('urls', () => [1, 2, 3].map((nodeid) => group.url(nodeid)))
+
     // After the lost response, the client uses node 2.
     await page.exposeFunction('crash', () => group.crash(2))
+
     // The first response to `count` is lost with its connection.
     let sent = 0
     await page.routeWebSocket('**/websocket', (client) => {
@@ -80,6 +87,7 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
         node.send(frame)
       })
     })
+
     const reported = new Promise((resolve, reject) => {
       page.on('pageerror', reject)
       page
@@ -87,6 +95,7 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
         .then(() => page.goto(`http://app.example:${port}/`))
         .catch(reject)
     })
+
     equal(await reported, {
       isSecureContext: false,
       types: ['Date', 'BigInt', 'Uint8Array', 'Map'],

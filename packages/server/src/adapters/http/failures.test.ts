@@ -27,7 +27,9 @@ test('the data of a rejection may have fields of any name', async () => {
 
 test('an input that does not fit the schema of its command is a wrong request', async () => {
   const message = "The input of 'add' is not valid: by: expected number"
+
   const error = new QuorateError('InvalidInput', message, { outcome: 'unapplied' })
+
   equal(await responseTo(error), [400, { code: 'bad-request', message }])
 })
 

@@ -31,6 +31,7 @@ test('an unknown host name is refused, but not an address or a name of this host
 
 test('a page of another origin is refused, with and without Sec-Fetch-Site', () => {
   const host = '10.0.0.1:8080'
+
   for (const [headers, expected] of [
     [{ 'sec-fetch-site': 'cross-site' }, true],
     // For browsers, another port on the same host is the same site, but another origin.
@@ -51,6 +52,7 @@ test('a page of another origin is refused, with and without Sec-Fetch-Site', () 
 
 test('a request may come from the page of any node, and may use the host name of any node', () => {
   const host = '10.0.0.3:8080'
+
   for (const [origin, expected] of [
     ['http://10.0.0.1:8080', false],
     ['https://node2.example:8443', false],

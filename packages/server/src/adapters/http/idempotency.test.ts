@@ -12,6 +12,7 @@ test.before(async (context) => {
   context.group = await openCounters({ insecure: false })
   for (const name of ['ann', 'bob']) await context.group.createToken(name, { role: 'client', token: name })
 })
+
 test.after(({ group }) => group.close())
 
 async function add(group: CounterGroup, nodeid: number, by: number, headers: object, token = 'ann') {
@@ -21,6 +22,7 @@ async function add(group: CounterGroup, nodeid: number, by: number, headers: obj
     headers: { authorization: `Bearer ${token}`, ...headers },
     payload: { by },
   })
+
   const { value, error } = response.json()
   return value ?? [response.statusCode, error.code, error.outcome]
 }
@@ -30,7 +32,10 @@ const readValue = (group: CounterGroup): Promise<number> => group.node(1).replic
 test("a repeated request gets the first outcome at any node, and only that of its own client's key", async ({
   group,
 }) => {
-  const [a, b] = [{ 'idempotency-key': 'a' }, { 'idempotency-key': 'b' }]
+  const a = { 'idempotency-key': 'a' }
+
+  const b = { 'idempotency-key': 'b' }
+
   equal(await Promise.all([1, 2, 3].map((nodeid) => add(group, nodeid, 5, a))), [5, 5, 5])
   is(await add(group, 1, 5, a, 'bob'), 10)
   equal(await add(group, 2, 6, a), [422, 'key-reused', 'unknown'])
@@ -42,8 +47,10 @@ test("a repeated request gets the first outcome at any node, and only that of it
 test('a deadline is a cluster time, and needs a key', async ({ group }) => {
   const headers = { authorization: 'Bearer ann' }
   const { nowMs } = (await group.node(2).app.inject({ url: '/queries/admin/time', headers })).json().result
+
   const until = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
+
   equal(await until(nowMs - 100_000), [410, 'command-expired', undefined])
   for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000]) {
     equal(await until(deadline), [400, 'bad-request', undefined])

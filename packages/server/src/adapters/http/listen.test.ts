@@ -15,6 +15,7 @@ import { listenPrivately } from './listen.ts'
 
 test('each worker of node:cluster has its own port, and a private socket file', async () => {
   const main = join(temporaryFolder('workers'), 'main.mjs')
+
   writeFileSync(
     main,
     `import cluster from 'node:cluster'
@@ -33,7 +34,9 @@ test('each worker of node:cluster has its own port, and a private socket file', 
       process.send({ port: await listen(createServer(), 0), mode: statSync(path).mode & 0o777 })
     }`,
   )
+
   const [first, second] = JSON.parse(await run(process.execPath, [...process.execArgv, main]))
+
   equal([first.mode, second.mode, first.port === second.port], [0o600, 0o600, false])
 })
 
@@ -44,8 +47,10 @@ test('a socket starts in a private folder beside its path, replaces no file, and
     const hidden = dirname(`${server.address()}`)
     equal([dirname(hidden), statSync(hidden).mode & 0o777], [folder, 0o700])
   })
+
   const close = await listenPrivately(server, path)
   equal(readdirSync(folder), ['operator'])
+
   close()
   writeFileSync(path, '')
   await rejects(listenPrivately(createServer(), path), { code: 'EEXIST' })
@@ -62,6 +67,7 @@ test('every server of the packages listens exclusively', () => {
         ([call]) => `${path}: ${call}`,
       ),
     )
+
   ok(calls.length >= 4)
   equal(
     calls.filter((call) => !call.includes('exclusive: true')),

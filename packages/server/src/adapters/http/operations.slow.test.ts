@@ -24,6 +24,7 @@ test.before(async (context) => {
   for (const role of roles) await context.group.createToken(role, { role, token: role })
   context.client = connect<typeof notes>(context.group.url(1), { token: 'client', responseTimeoutMs: 60_000 })
 })
+
 test.after(async ({ group, client }) => {
   await client.close()
   await group.close()
@@ -66,19 +67,23 @@ test('values keep their types in inputs, results and the data of rejections', as
     JSON.parse('{"__proto__": 1}'),
     { error: { code: 'a' } },
   ]
+
   await client.submit.put({ key: 'odd', value: odd })
   deepStrictEqual(await client.query.note('odd'), odd)
   const error = await failure(client.submit.remove('none'))
+
   ok(
     client.isRejection(error, 'not-found') &&
       client.isRejection(error) &&
       !client.isRejection(error, 'too-many-timers'),
   )
+
   deepStrictEqual([error.data, error.outcome], [{ at: new Date(7) }, 'unapplied'])
 })
 
 test('plain JSON has the same types, and an answer can be sent again as it is', async (context) => {
   const text = date.toISOString()
+
   const plain = {
     date: text,
     bigint: `${value.bigint}`,
@@ -87,7 +92,9 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
     set: ['b'],
     either: { day: '2027-01-01', at: text },
   }
+
   equal(await post(context, '/commands/echo', JSON.stringify(plain)), { status: 200, result: plain })
+
   const { status, error } = await post(context, '/commands/echo', JSON.stringify({ ...plain, date: 'today' }))
   equal([status, error.code], [400, 'bad-request'])
   match(error.message, /^date must be a time with its zone/)
@@ -104,6 +111,7 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
 
 test('each route needs its role, and other commands are not exposed', async (context) => {
   const status = async (url: string, token: string) => (await post(context, url, '', { token })).status
+
   equal(await Promise.all(roles.map((role) => status('/commands/clear', role))), [403, 403, 200])
   equal([await status('/commands/count', 'reader'), await status('/events', 'reader')], [403, 403])
   equal([await status('/queries/size', 'reader'), await status('/queries/size', 'nobody')], [200, 401])
@@ -117,7 +125,9 @@ test('a key of the caller survives its connection, and hand-written routes stand
   client,
 }) => {
   await using other = connect<typeof notes>(group.url(3), { token: 'client', responseTimeoutMs: 60_000 })
+
   const first = await client.submit.count(undefined, { idempotencyKey: 'k' })
+
   is(await other.submit.count(undefined, { idempotencyKey: 'k' }), first)
   is((await failure(other.submit.remove('a', { idempotencyKey: 'k' }))).code, 'key-reused')
   equal(
@@ -128,9 +138,11 @@ test('a key of the caller survives its connection, and hand-written routes stand
 
 test('a retry whose fields have another order is the same request', async ({ client }) => {
   const once = { idempotencyKey: 'reordered' }
+
   await client.submit.put({ key: 'reordered', value: [{ a: 1, b: 2 }] }, once)
   await client.submit.remove('reordered')
   await client.submit.put({ value: [{ b: 2, a: 1 }], key: 'reordered' }, once)
+
   is(await client.query.note('reordered'), undefined)
   is(
     (await failure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, once))).code,
@@ -148,9 +160,11 @@ test('no input makes a route fail or wait', async (context) => {
     deep(30_000),
     `{"key": "a", "value": ${deep(500)}}`,
   ]
+
   const urls = Object.keys(context.group.node(2).app.swagger().paths ?? {}).filter((url) =>
     /^\/(commands|queries|watches)\/(?!admin)/.test(url),
   )
+
   is(urls.length, 15)
   for (const url of urls) {
     for (const type of ['application/json', 'application/vnd.quorate+json']) {
@@ -189,7 +203,9 @@ test('an input that cannot be sent fails in the client, and a result that cannot
 test('the OpenAPI document has the schemas of inputs, and the codes of rejections', async ({ group }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
   const { requestBody, parameters, responses } = paths['/commands/echo'].post
+
   const { properties } = requestBody.content['application/json'].schema
+
   equal([properties.date, properties.bytes.format], [{ type: 'string', format: 'date-time' }, 'byte'])
   equal(
     parameters.map(({ name }: { name: string }) => name),
@@ -211,9 +227,11 @@ test('the OpenAPI document has the schemas of results, and a unique id for each 
 }) => {
   const readPaths = async (url: string) => (await group.node(1).app.inject(url)).json().paths
   const paths = { ...(await readPaths('/admin/openapi.json')), ...(await readPaths('/openapi.json')) }
+
   const resultOf = (path: string) => paths[path].post.responses[200].content['application/json'].schema
   equal(resultOf('/commands/echo').properties.result.properties.date, { type: 'string', format: 'date-time' })
   equal([resultOf('/queries/size').required, resultOf('/queries/firstKey').required], [['result'], []])
+
   const ids = Object.values<object>(paths).flatMap((path) =>
     Object.values(path).map(({ operationId }) => operationId),
   )
@@ -225,6 +243,7 @@ test('the OpenAPI document has the schemas of results, and a unique id for each 
 
 test('a wrong definition is refused', () => {
   const { machine } = notes
+
   throws(() => defineService({ machine, concurrency: { mail: 1 } }), /concurrency\.mail names no/)
   throws(
     () => defineService({ machine, commands: { unchecked: 'client' } }),
@@ -252,21 +271,27 @@ test('a wrong definition is refused', () => {
 export async function checkTypes(client: Connection<typeof notes>): Promise<unknown[]> {
   // @ts-expect-error: the command is not exposed.
   client.submit.hidden()
+
   // @ts-expect-error: the input has another type.
   client.submit.remove(5)
+
   // @ts-expect-error: the query needs an input.
   client.query.note()
+
   // @ts-expect-error: the machine has no such code.
   client.isRejection(null, 'not-fund')
+
   defineService({
     machine: notes.machine,
     // @ts-expect-error: the state has no such property.
     queries: { a: query(z.string(), (state, key) => state.nodes.get(key)) },
   })
+
   // @ts-expect-error: the result is a number.
   const text: string = await client.submit.count()
   for await (const changes of client.watch.notes()) for (const { key } of changes) key satisfies string
   for await (const keys of client.watch.keys('a')) keys satisfies string[]
+
   // @ts-expect-error: the event has no such property.
   for await (const { removed } of client.events()) return [removed]
   return [text, (await client.submit.echo(value)).date satisfies Date]

@@ -32,11 +32,15 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-operator-'))
 
 test.before(async (context) => {
   context.path = join(folder, 'a socket')
+
   // A killed process leaves its socket behind. `openOperatorSocket` must replace it.
   const script = 'require("net").createServer().listen(process.argv[1], () => process.kill(process.pid, 9))'
   spawnSync(process.execPath, ['-e', script, context.path])
+
   is(statSync(context.path).isSocket(), true)
-  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
+
+  const cert = join(folder, 'cert.pem')
+  const key = join(folder, 'key.pem')
   const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
   execFileSync('openssl', [...request, '-subj', '/CN=localhost', '-keyout', key, '-out', cert], {
     stdio: 'ignore',
@@ -46,6 +50,7 @@ test.before(async (context) => {
   context.socket = await openOperatorSocket(context.group.node(1).app, context.path)
   context.client = new Nodes([`unix:${context.path.replace(' ', '%20')}`], { responseTimeoutMs: 60_000 })
 })
+
 test.after(async ({ group, socket, client }) => {
   client.close()
   await socket[Symbol.asyncDispose]()
@@ -58,9 +63,11 @@ const ask = ({ client }: Context, method: NodeRequest['method'], path: string, b
 
 test('only the owner of the socket can use it, and needs no token to be an operator', async (context) => {
   is(statSync(context.path).mode & 0o777, 0o600)
+
   const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
   equal(resultOf(await ask(context, 'GET', '/queries/admin/identity')), { result: identity })
   equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
+
   for await (const data of new ServiceCalls(context.client).watch('changes', undefined)) {
     equal(data, { value: 5 })
     break
@@ -70,13 +77,17 @@ test('only the owner of the socket can use it, and needs no token to be an opera
 test('a delegation has only the permissions that root has given it, and only its holder can renew or revoke it', async (context) => {
   const { group } = context
   const sha256 = hashToken('delegated')
-  const [delegate, end] = ['/commands/admin/delegate', '/commands/admin/endDelegation']
+  const delegate = '/commands/admin/delegate'
+  const end = '/commands/admin/endDelegation'
+
   const statusOf = async (token: string, url: string, payload?: object): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await group.node(2).app.inject({ method: 'POST', url, headers, ...(payload && { payload }) }))
       .statusCode
   }
+
   is(await statusOf('secret', delegate, { sha256, role: 'operator' }), 403)
+
   await ask(context, 'POST', delegate, { sha256, role: 'reader' })
   is(await statusOf('delegated', delegate, { sha256, role: 'operator' }), 200)
   is(await statusOf('delegated', '/queries/admin/status'), 200)
@@ -90,8 +101,10 @@ test('a delegation has only the permissions that root has given it, and only its
 
 test('only the socket serves force', async ({ group }) => {
   const headers = { authorization: 'Bearer secret' }
+
   const { app } = group.node(1)
   is((await app.inject({ url: '/value', headers })).statusCode, 200)
+
   const response = await app.inject({ method: 'POST', url: '/commands/admin/force', headers, payload: {} })
   equal([response.statusCode, response.json().error.code], [403, 'forbidden'])
 })
@@ -104,15 +117,18 @@ test('a second process cannot take over the socket', async (context) => {
 
 test('a process cannot take over a socket to which it may not connect', async (context) => {
   chmodSync(context.path, 0)
+
   // Root may connect to every socket, so it becomes another user for a moment.
   const isRoot = process.geteuid?.() === 0
   if (isRoot) {
     chownSync(folder, 65_534, 65_534)
     setEffectiveUser(nobodyId)
   }
+
   const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
   if (isRoot) setEffectiveUser(0)
   match(error.message, 'Another process may listen')
+
   chmodSync(context.path, 0o600)
   is((await ask(context, 'GET', '/value')).status, 200)
 })
@@ -132,10 +148,12 @@ test('force refuses an invalid body, and the error says what to change', async (
 
 test('a forced node continues with its state after its majority is lost for good', async (context) => {
   const { group } = context
+
   await Promise.all([group.crash(2), group.crash(3)])
   await waitUntil(() => group.node(1).replica.status.obstacle?.reason === 'no-quorum')
   const refused = await ask(context, 'POST', '/commands/admin/force', {})
   is(refused.status, 409)
+
   const { order } = errorOf(refused).details
   is((await ask(context, 'POST', '/commands/admin/force', order as object)).status, 200)
   equal(resultOf(await ask(context, 'GET', '/value')), { value: 5 })

@@ -11,11 +11,13 @@ test('the page may use only its own files, and browsers may cache /assets for a 
     ['assets/main-1a2b.js', { type: 'text/javascript', text: 'the program' }],
   ])
   const app = Fastify()
+
   addPageRoutes(app, async () => files)
   const page = await app.inject('/')
   equal([page.payload, page.headers['cache-control']], ['the page', 'no-cache'])
   match(`${page.headers['content-type']}`, 'text/html')
   match(`${page.headers['content-security-policy']}`, "default-src 'self'")
+
   const program = await app.inject('/assets/main-1a2b.js')
   equal(
     [program.payload, program.headers['cache-control']],
@@ -24,13 +26,17 @@ test('the page may use only its own files, and browsers may cache /assets for a 
   for (const name of ['', 'none.js', '..%2findex.html']) {
     is((await app.inject(`/assets/${name}`)).statusCode, 404)
   }
+
   await app.close()
 })
 
 test('without the files, the answer says how to build them', async () => {
   const app = Fastify()
+
   addPageRoutes(app, async () => null)
+
   match((await app.inject('/')).json().message, 'npm run build')
+
   await app.close()
 })
 

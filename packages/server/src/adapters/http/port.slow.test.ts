@@ -31,8 +31,10 @@ async function openPort(limits: Partial<PortLimits> = {}, onArrival = (): void =
     },
     patient,
   )
+
   port.secure(pair)
   const number = await port.listen(0, '127.0.0.1')
+
   return {
     port,
     number,
@@ -75,6 +77,7 @@ const halfHello = Buffer.from([0x16, 3, 1, 0x10, 0, 1])
 
 test('one port speaks TLS and plain text, also after clients that send nonsense or vanish', async () => {
   await using open = await openPort()
+
   for (const bytes of ['', '\x16', '\x16\x03\x01\x00\x04junk', '\0\0\0']) {
     for (const end of ['end', 'resetAndDestroy'] as const) {
       const socket = await open.connect()
@@ -82,6 +85,7 @@ test('one port speaks TLS and plain text, also after clients that send nonsense 
       await untilClosed(socket[end]())
     }
   }
+
   equal(
     [await ask(await shakeHands(await open.connect())), await ask(await open.connect())],
     ['secure', 'plain'],
@@ -90,14 +94,18 @@ test('one port speaks TLS and plain text, also after clients that send nonsense 
 
 test('silent connections and endless handshakes are closed after a time, but no others', async () => {
   await using open = await openPort({ arrivalMs: 2_000 })
-  const [secure, plain] = [await shakeHands(await open.connect()), await open.connect()]
+  const secure = await shakeHands(await open.connect())
+  const plain = await open.connect()
+
   plain.write('GET / HTTP/1.0\r\n')
-  const [silent, slow] = [await open.connect(), await open.connect()]
+  const silent = await open.connect()
+  const slow = await open.connect()
   slow.write(halfHello)
   const trickle = setInterval(() => slow.write('x'), 50)
   await Promise.all([silent, slow].map(untilClosed))
   clearInterval(trickle)
   plain.write('\r\n')
+
   equal([await ask(secure), (await text(plain)).slice(-5)], ['secure', 'plain'])
 })
 
@@ -107,21 +115,26 @@ test('a host with many unfinished connections loses its own oldest, and not thos
   const patient = await open.connect()
   const flood: Socket[] = []
   const closed: Promise<unknown>[] = []
+
   for (let count = 0; count < 10; count++) {
     const socket = await open.connect('127.0.0.3')
     if (count % 2 === 0) socket.write(halfHello)
     flood.push(socket)
     closed.push(untilClosed(socket))
   }
+
   await Promise.all(closed.slice(0, 7))
+
   is(await ask(await shakeHands(patient)), 'secure')
   equal([arrivals, flood.filter(({ destroyed }) => !destroyed).length], [11, 3])
 })
 
 test('connections cannot use up the open files of the process', async () => {
   is(3 * readPortLimits().connectionsMax < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
+
   await using open = await openPort({ connectionsMax: 2 })
-  const [secure, silent] = [await use(await shakeHands(await open.connect()), '/admit'), await open.connect()]
+  const secure = await use(await shakeHands(await open.connect()), '/admit')
+  const silent = await open.connect()
   await untilClosed(await open.connect())
   equal([await ask(secure), await ask(silent)], ['secure', 'plain'])
 })
@@ -131,9 +144,11 @@ test('a full port closes the connections of strangers, first those of the host w
   const known = await use(await shakeHands(await open.connect('127.0.0.3')), '/admit')
   const probe = await use(await open.connect(), '/')
   const flood: Socket[] = []
+
   for (let count = 0; count < 3; count++) flood.push(await use(await open.connect('127.0.0.3'), '/'))
   const closed = untilClosed(flood[0] as Socket)
   is(await ask(await open.connect('127.0.0.4')), 'plain')
+
   await closed
   equal([await ask(known), await ask(probe)], ['secure', 'plain'])
 })
@@ -141,9 +156,11 @@ test('a full port closes the connections of strangers, first those of the host w
 test('connections continue when the port moves to other addresses, or gets another certificate', async () => {
   await using open = await openPort()
   const early = await shakeHands(await open.connect())
+
   await open.port.listen(open.number, '127.0.0.2')
   open.port.secure(await certifyNode(ca, 1, ['127.0.0.1']))
   is(await open.connect().catch(({ code }) => code), 'ECONNREFUSED')
+
   const late = await shakeHands(await open.connect('127.0.0.1', '127.0.0.2'))
   equal([await ask(early), await ask(late)], ['secure', 'secure'])
 })

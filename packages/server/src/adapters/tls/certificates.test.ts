@@ -46,6 +46,7 @@ test("a node's certificate is valid only for a server, and a client's only for a
 
 test("a node's certificate has the names of its host in the form that clients compare, and no invalid one", () => {
   const certificate = new X509Certificate(node)
+
   for (const name of ['node1.example', 'xn--bcher-kva.example', 'localhost', hostname().toLowerCase()]) {
     is(certificate.checkHost(name), name)
   }
@@ -62,7 +63,9 @@ test('certificates are valid for clients whose clock is wrong', async () => {
   const at = (days: number): string[] => ['-attime', `${Math.round(Date.now() / 1_000 + days * 86_400)}`]
   const days = [-2, -0.9, 89, 91, 36_500]
   const validDays = (cert: string): number[] => days.filter((day) => isValid(cert, ...at(day)))
+
   const expiring = await certifyClient(issuer, 'ann', publicKey, Date.now() + 86_400_000)
+
   equal([validDays(node), validDays(client), validDays(expiring)], [[-0.9, 89], days, [-2, -0.9]])
 })
 

@@ -16,7 +16,8 @@ const folder = temporaryFolder('pairs')
 const read = (path: string): string => readFileSync(path, 'utf8')
 
 function create(name: string, options: string): TlsPaths {
-  const [cert, key] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)]
+  const cert = join(folder, `${name}.crt`)
+  const key = join(folder, `${name}.key`)
   const args = `req -x509 -nodes -days 30 -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1 -newkey ${options}`
   execFileSync('openssl', [...args.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' })
   return { cert, key }
@@ -28,11 +29,9 @@ function write(name: string, text: string): string {
 }
 
 const curve = 'ec -pkeyopt ec_paramgen_curve:'
-const [rsa, ecdsa, other] = [
-  create('rsa', 'rsa:2048'),
-  create('ecdsa', `${curve}P-256`),
-  create('other', `${curve}P-256`),
-]
+const rsa = create('rsa', 'rsa:2048')
+const ecdsa = create('ecdsa', `${curve}P-256`)
+const other = create('other', `${curve}P-256`)
 const good = [rsa, ecdsa, other, create('ed25519', 'ed25519')]
 const empty = write('empty', '')
 
@@ -56,12 +55,15 @@ function install({ cert, key }: TlsPaths): TlsPaths {
 test('a node rejects an unusable pair at its start, and keeps the old pair at a reload', () => {
   const tls = new Tls(install(rsa))
   const { pair } = tls
+
   const forClients = create('client', `${curve}P-256 -addext extendedKeyUsage=clientAuth`)
+
   for (const paths of [...broken, forClients, create('koblitz', `${curve}secp256k1`)]) {
     throws(() => new Tls(install(paths)), /^Cannot use certificate/, JSON.stringify(paths))
     throws(() => tls.reload(), /old certificate stays in use/)
     is(tls.pair, pair)
   }
+
   for (const paths of good) {
     install(paths)
     tls.reload()
@@ -109,12 +111,15 @@ test('after SIGHUP with a key of another type, a node serves its old certificate
       .finally(() => nodes.close())
     return JSON.stringify(resultOf(response)).includes('certificate-rejected')
   }
+
   try {
     await waitUntil(() => log.includes('in a browser'))
     install({ ...ecdsa, key: rsa.key })
     child.kill('SIGHUP')
     await waitUntil(() => isReported(rsa.cert))
+
     match(log, /ERROR.*the key belongs to another certificate/)
+
     install(ecdsa)
     child.kill('SIGHUP')
     await waitUntil(() => log.includes('Reloaded'))

@@ -59,6 +59,7 @@ const service = defineService({
 })
 
 const test = suite('WebSocket')
+
 /** Gives one client room for about 2,000 short calls, whatever the heap is. */
 const callMemoryBytesMax = 512 * 2 ** 20
 const openGroup = (options = {}) =>
@@ -70,6 +71,7 @@ let group: DevGroup<typeof machine>
 test.before(async () => {
   group = await openGroup({ allowedHosts: ['app.example'] })
 })
+
 test.after.each(openGates)
 test.after(() => group.close())
 
@@ -77,10 +79,12 @@ test('a foreign page gets no connection, and a foreign host name needs a token',
   for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1']) {
     match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
   }
+
   for (const origin of [group.url(1), group.url(2), 'https://app.example']) {
     using socket = await RawSocket.open(group.url(1), { origin })
     is((await socket.call('/commands/add'))[0], 200)
   }
+
   using rebound = await RawSocket.open(group.url(1), {
     origin: 'http://evil.example',
     headers: { host: 'evil.example' },
@@ -94,10 +98,12 @@ test('a foreign page gets no connection, and a foreign host name needs a token',
 
 test('a request that offers another upgrade is served as HTTP', async () => {
   const headers = { connection: 'upgrade', upgrade: 'h2c' }
+
   const [response] = await once(
     get(`${group.url(1)}/queries/admin/time`, { headers, agent: false }),
     'response',
   )
+
   is(response.destroy().statusCode, 200)
 })
 
@@ -106,17 +112,21 @@ test('a revocation or an expiry ends the waits and streams of its token, and no 
   using socket = await RawSocket.open(secure.url(1))
   const other = await secure.createToken('bob', { role: 'client' })
   const kept = await socket.begin('/watches/admin/status', { token: other })
+
   for (const expiresAtMs of [null, Date.now() + 3_000]) {
     const token = await secure.createToken('ann', { role: 'client', expiresAtMs })
     const waiting = socket.call('/queries/never', { token, ...waits })
     const { body } = await socket.begin('/watches/endless', { token })
     const ended = once(body.resume(), 'end')
+
     if (expiresAtMs === null) await secure.node(2).service.identities.revoke('ann')
     await ended
+
     // On a slow host, the token may expire before the call arrives.
     ok([0, 401].includes((await waiting)[0]))
     is((await socket.call('/commands/add', { token }))[0], 401)
   }
+
   equal([kept.body.writable, seen.streams, await countPolls(secure.node(1))], [true, 0, 0])
 })
 
@@ -131,6 +141,7 @@ test('a message that breaks the protocol closes the connection, and an invalid c
     '["read",1,-1]',
     '["token",5]',
   ]
+
   for (const frame of [
     ...frames,
     Array(257).fill('["ping"]').join('\x1e'),
@@ -141,7 +152,9 @@ test('a message that breaks the protocol closes the connection, and an invalid c
     socket.webSocket.send(frame)
     is(await socket.closed, frame.length > 128 * 1024 ? 1009 : 1008, frame.slice(0, 50))
   }
+
   using socket = await RawSocket.open(group.url(1))
+
   for (const options of [
     { other: 1 },
     { stale: true },
@@ -160,23 +173,28 @@ test('a message that breaks the protocol closes the connection, and an invalid c
 test('a short response overtakes a long one, of which only a window is on the way', async () => {
   using socket = await RawSocket.open(group.url(1), { autoPong: false })
   const pings: Buffer[] = []
+
   socket.webSocket.on('ping', (data) => pings.push(data))
   const long = socket.call('/queries/text', { body: '5000000' })
   await waitUntil(() => pings.length >= 4)
   for (let round = 0; round < 20; round++) is((await socket.call('/commands/add'))[0], 200)
   ok(socket.heads.filter(([type]) => type === 'part').length <= 17)
+
   socket.webSocket.on('ping', (data) => socket.webSocket.pong(data)).pong(pings.at(-1))
   is(JSON.parse((await long)[1]).result.length, 5_000_000)
 })
 
 test('an unread watch stops, delays no call, and continues without a gap', async () => {
   await using client = connect<typeof service>(group.url(1), patient)
+
   seen.items = 0
   const watch = client.watch.endless()
   await watch.start()
+
   for (let round = 0; round < 50; round++) is((await client.query.text(50_000)).length, 50_000)
   ok(seen.items < 20, `${seen.items}`)
   for (let item = 0; item < 100; item++) ok((await watch.next()).value === `${item}`.padEnd(10_000, '€'))
+
   await watch.return()
   await waitUntil(() => seen.streams === 0)
 })
@@ -184,6 +202,7 @@ test('an unread watch stops, delays no call, and continues without a gap', async
 test('the calls of one turn share a connection and an entry, and an abort ends a wait', async () => {
   const { app, replica } = group.node(1)
   await using client = connect<typeof service>(group.url(1), patient)
+
   await client.submit.add()
   const requests: unknown[] = []
   app.server.on('request', ({ url }) => requests.push(url))
@@ -193,8 +212,10 @@ test('the calls of one turn share a connection and an entry, and an abort ends a
   is(new Set(await Promise.all(Array.from({ length: 100 }, () => client.submit.add()))).size, 100)
   ok(replica.status.applied - before < 50)
   equal([requests, await countPolls(group.node(1))], [[], 1])
+
   stop.abort('enough')
   is(await waiting, 'enough')
+
   await waitUntil(async () => (await countPolls(group.node(1))) === 0)
 })
 
@@ -202,6 +223,7 @@ test('calls beyond the budget wait, also after cancellations, and another client
   const token = await group.createToken('greedy', { role: 'client' })
   await using greedy = connect<typeof service>(group.url(1), { ...patient, token })
   await using other = connect<typeof service>(group.url(1), patient)
+
   await greedy.submit.add()
   const stop = new AbortController()
   const ask = (signal?: AbortSignal) =>
@@ -213,8 +235,10 @@ test('calls beyond the budget wait, also after cancellations, and another client
   const calls = Promise.all(ask())
   await waitUntil(() => gates.length > 1_900)
   await Promise.all([other.submit.add(), other.submit.add(), sleep(200)])
+
   const running = gates.length
   ok(running <= 2_048, `${running}`)
+
   openGates()
   await waitUntil(() => gates.length === 3_000 - running)
   openGates()
@@ -224,6 +248,7 @@ test('calls beyond the budget wait, also after cancellations, and another client
 test('strangers who confirm no responses leave an identity its whole budget', async () => {
   await using secure = await openGroup({ insecure: false })
   const token = await secure.createToken('ann', { role: 'client' })
+
   // The error quotes the path, and so is sent in parts.
   const path = JSON.stringify('\u0001'.repeat(200))
   const strangers: RawSocket[] = []
@@ -232,11 +257,14 @@ test('strangers who confirm no responses leave an identity its whole budget', as
     for (let id = 1; id <= 1_000; id++) socket.webSocket.send(`["call",${id},${path}]`)
     strangers.push(socket)
   }
+
   // A node that has stopped reading a connection says so with pongs.
   await waitUntil(() => strangers.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
+
   // After a slow handshake, our own client would use HTTP, where this budget does not apply.
   using ann = await RawSocket.open(secure.url(1))
   const calls = Promise.all(Array.from({ length: 1_900 }, () => ann.call('/queries/gated', { token })))
+
   try {
     await waitUntil(
       () => gates.length === 1_900,
@@ -246,6 +274,7 @@ test('strangers who confirm no responses leave an identity its whole budget', as
     for (const socket of strangers) socket.webSocket.terminate()
     openGates()
   }
+
   await calls
 })
 
@@ -253,6 +282,7 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
   await using secure = await openGroup({ insecure: false })
   const { app, replica } = secure.node(1)
   const kinds = [{ url: '/healthz' }, { url: '/queries/admin/time', headers: { authorization: 'Bearer x' } }]
+
   for (const request of kinds) {
     let readsMax = 0
     const countReads = (name: string) =>
@@ -260,10 +290,12 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
         readsMax = Math.max(readsMax, replica.status.pending.reads)
         return Object.getPrototypeOf(this)[name].apply(this, options)
       }
+
     mock.method(replica.admin, 'probe', countReads('probe'))
     mock.method(replica, 'barrier', countReads('barrier'))
     const responses = await Promise.all(Array.from({ length: 200 }, () => app.inject(request)))
     mock.restoreAll()
+
     equal(new Set(responses.map(({ statusCode }) => statusCode)), new Set([request.headers ? 401 : 200]))
     ok(readsMax > 0 && readsMax <= 20, `${request.url}: ${readsMax}`)
   }
@@ -276,22 +308,27 @@ test('a call that waits keeps only its own message in memory, and not its frame'
   }
   using socket = await RawSocket.open(group.url(1))
   const before = measureHeap()
+
   for (let id = 1; id <= 400; id++) {
     socket.webSocket.send(
       `["call",${id},"/queries/neverFor",{"holdMs":50000}]\n"${'x'.repeat(20)}"\x1e["ping"]\n${'x'.repeat(120_000)}`,
     )
   }
+
   await waitUntil(async () => (await countPolls(group.node(1))) === 400)
+
   const bytesPerCall = (measureHeap() - before) / 400
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
 
 test('a client that reads gets each of many long responses at its first attempt', async () => {
   using socket = await RawSocket.open(group.url(1))
+
   const calls = Array.from(
     { length: 2_500 },
     async () => (await socket.call('/queries/text', { body: '20000' }))[0],
   )
+
   equal(new Set(await Promise.all(calls)), new Set([200]))
 })
 
@@ -299,16 +336,19 @@ test('a node that shuts down says so, completes its calls, and then closes', asy
   await using ending = await openGroup()
   using socket = await RawSocket.open(ending.url(1))
   const calls = Promise.all([socket.call('/queries/gated'), socket.call('/queries/never', waits)])
+
   await socket.begin('/watches/admin/status')
   const closed = ending.node(1).app.close()
   await waitUntil(() => socket.heads.some(([type]) => type === 'closing'))
   await sleep(300)
   openGates()
+
   equal(await calls, [
     [200, '{}'],
     [200, '{"result":false}'],
   ])
   is(await socket.closed, 1001)
+
   await closed
 })
 

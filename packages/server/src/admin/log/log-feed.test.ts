@@ -32,6 +32,7 @@ function stage() {
       listener = null
     }
   }
+
   const feed = new LogFeed(() => ({ follow }) as unknown as History<unknown>)
   const apply = (entries: readonly HistoryEntry[], { missed = 0, restarted = false } = {}) =>
     void listener?.({ entries, missed, restarted })
@@ -57,29 +58,37 @@ function follow(feed: LogFeed, wake: () => void) {
 test('each reader receives the newest batch, and learns how many entries it has missed', () => {
   const { feed, apply, isFollowing } = stage()
   let woken = 0
+
   const fast = follow(feed, () => {
     woken += 1
   })
   equal(read(fast.next()), [[], 0, false])
   equal(fast.next(), [])
+
   apply([entry(1, 1), entry(2, 1)])
   const slow = follow(feed, () => {})
   equal(read(slow.next()), [[], 0, false])
   equal(read(fast.next()), [[2, 1], 0, false])
   equal(fast.next(), [])
+
   apply([entry(3, 1)])
   equal(read(fast.next()), [[3], 0, false])
+
   apply([entry(8, 1)], { missed: 4 })
   equal(read(fast.next()), [[8], 4, false])
   equal(read(slow.next()), [[8], 5, false])
+
   apply([entry(1, 1)], { restarted: true })
   apply([entry(2, 1)])
   equal(read(slow.next()), [[2], 1, true])
+
   apply([entry(3, 1)])
   equal(read(slow.next()), [[3], 0, false])
   is(woken, 6)
+
   fast.close()
   is(isFollowing(), true)
+
   slow.close()
   is(isFollowing(), false)
 })
@@ -87,7 +96,9 @@ test('each reader receives the newest batch, and learns how many entries it has 
 test('readers receive only the newest entries of a long batch, each with all its records', () => {
   const { feed, apply } = stage()
   const reader = follow(feed, () => {})
+
   apply([entry(1, 40), entry(2, 40), entry(3, 40)])
+
   equal(read(reader.next()), [[3, 2], 1, false])
 })
 

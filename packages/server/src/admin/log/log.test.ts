@@ -50,7 +50,9 @@ test.before(async (context) => {
     await submit.write({ name, text: `first ${name}` })
     if (name === 'b') context.first = replica.status.applied
   }
+
   await submit.write({ name: 'b', text: '' }).catch(() => {})
+
   // These three commands share one entry.
   await Promise.all([
     submit.write({ name: 'a', text: 'x'.repeat(10_000) }),
@@ -58,6 +60,7 @@ test.before(async (context) => {
     replica.part('totals').submit.add(5),
   ])
 })
+
 test.after(({ group }) => group.close())
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
@@ -70,7 +73,9 @@ async function ask({ group }: Context, name: string, payload: object = {}): Prom
 
 test('the log has the newest records first, with their inputs and results', async (context) => {
   const { records, last } = await ask(context, 'log')
+
   const [add, second, long, rejected] = records as LogRecord[]
+
   equal(
     [add?.service, add?.name, add?.input, add?.outcome, add?.detail, add?.node, add?.index, add?.place],
     ['totals', 'add', 5, 'done', 5, 1, last, 2],
@@ -86,12 +91,15 @@ test('the log has the newest records first, with their inputs and results', asyn
 test('the log is returned in pages of complete entries, back to the first one', async (context) => {
   const all: LogRecord[] = (await ask(context, 'log')).records
   const paged: LogRecord[] = []
+
   for (let before: number | null | undefined; before !== null; ) {
     const page = await ask(context, 'log', { limit: 2, ...(before && { before }) })
     paged.push(...page.records)
     before = page.before
   }
+
   equal(paged, all)
+
   const { records } = await ask(context, 'log', { limit: 1 })
   is(records.length, 3)
 })
@@ -99,6 +107,7 @@ test('the log is returned in pages of complete entries, back to the first one', 
 test('records are found by their service and their text', async (context) => {
   const namesOf = async (query: object): Promise<string[]> =>
     (await ask(context, 'log', { ...query })).records.map(({ name }: LogRecord) => name)
+
   equal(await namesOf({ service: 'totals' }), ['add'])
   equal(await namesOf({ text: 'second b' }), ['write'])
   equal(await namesOf({ text: 'second b', service: 'totals' }), [])
@@ -106,12 +115,14 @@ test('records are found by their service and their text', async (context) => {
 
 test('any past state can be read, part by part', async (context) => {
   const { first } = context
+
   const at = (path: readonly string[], query = {}, index = first) =>
     ask(context, 'logState', { index, path, ...query })
   equal(
     (await at([])).entries.map(({ key }: { key: string }) => key),
     ['notes', 'totals'],
   )
+
   const texts = await at(['notes', 'texts'])
   equal([texts.kind, texts.size, texts.after], ['table', 2, null])
   equal(texts.entries[1], { key: 'b', kind: 'object', size: 1, preview: '{"text":"first b"}' })
@@ -144,17 +155,20 @@ test('long tables and lists are returned in pages', async (context) => {
     ],
   ]) {
     const keys: string[] = []
+
     for (let after: string | null | undefined; after !== null; ) {
       const page = await ask(context, 'logState', { index: last, path, limit: 2, ...(after && { after }) })
       keys.push(...page.entries.map(({ key }: { key: string }) => key))
       after = page.after
     }
+
     equal(keys, expected)
   }
 })
 
 test('the error for an unknown entry or an invalid path says what would work', async (context) => {
   const unknown = await ask(context, 'logState', { index: 1000 })
+
   is(unknown.error.code, 'no-such-entry')
   match(unknown.error.message, /has entries \d+ to \d+, but no state .* after entry 1000/)
   match((await ask(context, 'logState', { index: 2, path: 'notes' })).error.message, /path: .*array/)
@@ -163,26 +177,31 @@ test('the error for an unknown entry or an invalid path says what would work', a
 test('each change of a value is found, with the commands that may have caused it', async (context) => {
   const path = ['notes', 'texts', 'b', 'text']
   const { changes } = await ask(context, 'logChanges', { path })
+
   const described = changes.map(({ before, after, records }: (typeof changes)[number]) => [
     before,
     after,
     records.map(({ input }: LogRecord) => input),
   ])
+
   equal(described, [
     ['first b', 'second b', [{ name: 'b', text: 'second b' }]],
     [undefined, 'first b', [{ name: 'b', text: 'first b' }]],
   ])
   equal((await ask(context, 'logChanges', { path, limit: 1 })).changes, [changes[0]])
   equal((await ask(context, 'logChanges', { path, before: changes[0].index })).changes, [changes[1]])
+
   const sums = await ask(context, 'logChanges', { path: ['totals', 'sum'] })
   equal([sums.changes.length, sums.changes[0].records.length], [1, 3])
 })
 
 test('a page has fewer changes if they are long, and the next page has the rest', async (context) => {
   const { submit } = context.group.node(1).replica.part('notes')
+
   for (let count = 0; count < 6; count++) {
     await submit.write({ name: 'long', text: `${count}`.repeat(60_000) })
   }
+
   const found: string[] = []
   const pages: number[] = []
   for (let before: number | null | undefined; before !== null; ) {
@@ -192,6 +211,7 @@ test('a page has fewer changes if they are long, and the next page has the rest'
     pages.push(page.changes.length)
     before = page.before
   }
+
   equal(found, ['5', '4', '3', '2', '1', '0'])
   equal(pages, [5, 1])
 })
@@ -202,12 +222,17 @@ test('new records are sent to readers', async (context) => {
   const watch = connectAdmin(nodes).watch.log()
   await watch.start()
   await group.node(1).replica.part('totals').submit.add(1)
+
   for await (const data of watch) {
     const [record] = data.records
+
     if (record === undefined) continue
+
     equal([record.name, record.input, data.missed, data.restarted], ['add', 1, 0, false])
+
     break
   }
+
   nodes.close()
 })
 

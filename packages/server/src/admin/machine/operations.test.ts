@@ -52,6 +52,7 @@ test.before(async (context) => {
   await submit.add({ title: 'tales', authors: ['grimm, j', 'grimm, w'], year: 1812 })
   await submit.add({ title: 'tao', authors: [], year: -400 })
 })
+
 test.after(({ group }) => group.close())
 
 const ask = ({ group }: Context, name: string, payload?: object, token?: string) =>
@@ -87,6 +88,7 @@ test('a table is searched by key or by an index, and each row is listed once', a
     const { items, isCut } = await list<TableRow>(context, 'rows', { table: 'books', ...input })
     return [items.map(({ key }) => key).join(' '), isCut]
   }
+
   equal(await find({ search: 'ta' }), ['tales tao', false])
   equal(await find({ limit: 2 }), ['emma tales', true])
   equal(await find({ index: 'author', search: 'grimm', limit: 1 }), ['tales', false])
@@ -96,6 +98,7 @@ test('a table is searched by key or by an index, and each row is listed once', a
 
 test('timers are listed in the order of firing, until their inputs are too large', async (context) => {
   const { submit } = context.group.node(1).replica.part('library')
+
   await submit.lend({ title: 'emma', days: 2, note: 'later' })
   await submit.lend({ title: 'tao', days: 1, note: 'sooner' })
   const { items } = await list<TimerInfo>(context, 'timers', { search: 'a' })
@@ -107,18 +110,22 @@ test('timers are listed in the order of firing, until their inputs are too large
     ],
   )
   equal((await ask(context, 'timers', { service: 'other' })).json().result.items, [])
+
   for (let each = 0; each < 20; each++) {
     await submit.lend({ title: `big ${each}`, days: 3, note: 'x'.repeat(60_000) })
   }
+
   const large = await list<TimerInfo>(context, 'timers', { search: 'big' })
   equal([large.items.length, large.isCut, JSON.stringify(large).length < 50_000], [17, true, true])
 })
 
 test('an effect shows its attempts and its last error', async (context) => {
   const replica = context.group.node(1).replica.part('library')
+
   await replica.submit.order('ulysses')
   const find = async () => (await list<EffectInfo>(context, 'effects', { search: 'uly' })).items[0]
   equal([(await find())?.attempt, (await find())?.lastError], [0, null])
+
   replica.perform({ order: () => Promise.reject(new Error('Sold out')) })
   await waitUntil(async () => (await find())?.lastError === 'Sold out')
   const { key, name, input, attempt, node } = (await find()) as EffectInfo

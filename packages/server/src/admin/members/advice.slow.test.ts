@@ -27,11 +27,14 @@ const settle = (hosts: Hosts, nodeid: number): Promise<void> =>
 async function fence(hosts: Hosts, nodeid: number): Promise<void> {
   const replica = hosts.replica(nodeid)
   let hasSucceeded = false
+
   for (const node of hosts.absent) {
     const result = await reportFenced(replica, { node, atMs: Date.now() }, hangMs).catch(toRejection)
     hasSucceeded = !(result instanceof RequestError) && result.obstacle === null
   }
+
   await settle(hosts, nodeid)
+
   is(hasSucceeded, replica.status.primary, '`fenced` succeeds exactly if the group continues')
 }
 
@@ -43,9 +46,12 @@ function toRejection(error: unknown): RequestError {
 /** Gives an order. If the node rejects it, gives the one that the node suggests, which must work. */
 async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void> {
   const result = await force(replica, order, hangMs).catch(toRejection)
+
   if (!(result instanceof RequestError)) return
+
   const { order: suggested } = result.details as { order?: ForceOrder }
   ok(suggested, result.message)
+
   await force(replica, suggested, hangMs)
 }
 
@@ -58,9 +64,12 @@ async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): P
   await settle(hosts, nodeid)
   if (replica.status.primary) return false
   const advice = describeFinding(explainOutage(replica.status))
+
   if (advice.includes('`pcs quorum unblock`')) {
     seen.add('unblock')
+
     not.match(advice, 'quorate force')
+
     await fence(hosts, nodeid)
     await hosts.unblock(nodeid)
   } else if (advice.includes('`quorate fenced')) {
@@ -69,11 +78,16 @@ async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): P
     await fence(hosts, nodeid)
   } else if (advice.includes('`quorate force')) {
     seen.add('force')
+
     if (hosts.policy === 'votequorum') match(advice, /cannot know|newer data/)
     await expectNothingSafer(hosts, nodeid)
+
     await forceAsAdvised(replica, { missing: hosts.absent })
     return true
-  } else unreachable(`The advice names no command: ${advice}`)
+  } else {
+    unreachable(`The advice names no command: ${advice}`)
+  }
+
   await replica.ready({ deadlineMs: hangMs })
   return false
 }
@@ -88,15 +102,19 @@ async function expectNothingSafer(hosts: Hosts, nodeid: number): Promise<void> {
 /** Checks that all nodes vote, have the same data, and can each hand over. */
 async function expectHealth(hosts: Hosts): Promise<void> {
   const replicas = hosts.nodeids.map((nodeid) => hosts.replica(nodeid))
+
   await Promise.all(replicas.map((replica) => replica.ready({ deadlineMs: hangMs })))
+
   // The autopilot of a service does this.
   if (hosts.policy === 'majority') {
     await hosts.replica(1).admin.changeVoters({ add: hosts.nodeids, deadlineMs: hangMs })
   }
+
   for (const replica of replicas) {
     is(await replica.read(({ value }) => value), hosts.confirmed)
     equal(replica.status.voters.nodeids, hosts.nodeids)
   }
+
   await waitUntil(
     () => replicas.every(({ status }) => status.primary && status.standbys.length === 0),
     'all votes',
@@ -150,15 +168,20 @@ async function play(hosts: Hosts, history: History, seen: Set<string>): Promise<
   const nodeid = (await sequels[history.sequel]?.(hosts)) as number
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)
+
   if (history.ending !== 'they start') {
     const wasForced = await continueAlone(hosts, nodeid, seen)
     if (!wasForced) is(await replica.read(({ value }) => value), hosts.confirmed)
     await hosts.write(nodeid)
-  } else if (!replica.status.primary) match(explainOutage(replica.status).hint, /start/i)
+  } else if (!replica.status.primary) {
+    match(explainOutage(replica.status).hint, /start/i)
+  }
+
   for (const absent of hosts.absent) {
     if (history.ending === 'they are replaced') hosts.replaceDisk(absent)
     await hosts.boot(absent)
   }
+
   await expectHealth(hosts)
 }
 
@@ -176,6 +199,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
 
     test(`${group}: the advice leads back to health after each history`, async () => {
       const seen = new Set<string>()
+
       const failures = await Promise.all(
         histories.map(async (history) => {
           await using hosts = await Hosts.start(policy, nodeids)
@@ -185,6 +209,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
           )
         }),
       )
+
       equal(failures.flat(), [])
       equal([...seen].sort(), commands[policy])
     })
@@ -192,9 +217,11 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
     test(`${group}: no order changes a healthy group without a confirmation`, async () => {
       await using hosts = await Hosts.start(policy, nodeids)
       const replica = hosts.replica(2)
+
       await waitUntil(() => replica.status.upToDate.length === nodeids.length, 'all acks')
       const { generation } = replica.status
       const others = nodeids.filter((nodeid) => nodeid !== 2)
+
       for (const missing of [undefined, [1], others]) {
         for (const voters of [undefined, [2], nodeids]) {
           for (const logOf of [undefined, 2]) {
@@ -204,7 +231,9 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
           }
         }
       }
+
       is(replica.status.generation, generation)
+
       await forceAsAdvised(replica, { missing: others, voters: [2] })
       equal(replica.status.voters.nodeids, [2])
     })
@@ -213,10 +242,12 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
 
 test('with votequorum, an order that drops a lost voter is replaced by one that keeps it', async () => {
   await using hosts = await Hosts.start('votequorum', [1, 2])
+
   await hosts.losePower(2)
   await settle(hosts, 1)
   await forceAsAdvised(hosts.replica(1), { missing: [2], voters: [1] })
   await hosts.boot(2)
+
   await expectHealth(hosts)
 })
 
@@ -231,6 +262,7 @@ for (const isBack of [true, false]) {
   test(`with votequorum, the advice gives a node its vote back, ${isBack ? 'after' : 'before'} it returns`, async () => {
     await using hosts = await Hosts.start('votequorum', [1, 2])
     const replica = hosts.replica(1)
+
     await hosts.losePower(2)
     await settle(hosts, 1)
     await force(replica, { missing: [2], voters: [1], yes: true }, hangMs)
@@ -240,12 +272,14 @@ for (const isBack of [true, false]) {
     await replica.ready()
     await forceVoters(replica, problem?.hint)
     if (!isBack) await hosts.boot(2)
+
     await expectHealth(hosts)
   })
 }
 
 test('with votequorum, the advice removes a voter that the configuration no longer lists', async () => {
   await using hosts = await Hosts.start('votequorum', [1, 2, 3])
+
   await hosts.shutDown(3)
   await hosts.stopService(1)
   await hosts.boot(1, [1, 2])
@@ -253,6 +287,7 @@ test('with votequorum, the advice removes a voter that the configuration no long
   const findProblems = followWarnings(replica, () => [1, 2])
   await replica.ready()
   await forceVoters(replica, findProblems()[0]?.hint)
+
   equal([replica.status.voters.nodeids, findProblems()], [[1, 2], []])
 })
 
@@ -260,14 +295,17 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
   test(`with ${policy}, the nodes log exactly the hand-overs that happen`, async () => {
     await using hosts = await Hosts.start(policy, [1, 2])
     const lines: string[] = []
+
     for (const nodeid of hosts.nodeids) {
       const record = ({ kind, message }: NewEvent) => kind === 'voters' && lines.push(`${nodeid}: ${message}`)
       recordReplica(hosts.replica(nodeid), { record } as unknown as Timeline, { share() {} })()
     }
+
     await hosts.shutDown(2)
     await settle(hosts, 1)
     await hosts.boot(2)
     await expectHealth(hosts)
+
     await hosts.losePower(2)
     await settle(hosts, 1)
     await fence(hosts, 1)

@@ -89,15 +89,18 @@ class Group {
 
 test('running nodes show a new entry of the list, and add its node once all present voters list it', async () => {
   await using group = await Group.open([1, 2, 3])
+
   await group.list([1, 2, 4], [1, 2, 3, 4])
   const { service } = group.node(1)
   await waitUntil(() => service.status.nodes.length === 4)
   const { name, role, state } = service.status.nodes[3] ?? {}
   equal([name, role, state], ['host4', 'standby', 'silent'])
+
   await group.start(4)
   await group.assertStay('1,2,3', 4)
   await waitUntil(() => service.status.standing.code === 'node-lists')
   match(service.status.standing.message, /node 1 lists 1, 2, 3, 4, and node 3 lists 1, 2, 3\./)
+
   await group.list([3], [1, 2, 3, 4])
   await group.untilVoters('1,2,3,4')
 })
@@ -111,10 +114,13 @@ test('a standby without a disk gets no vote', async () => {
 
 test('a node that was removed by command stays a standby, until it is added or its id is used again', async () => {
   await using group = await Group.open([1, 2, 3])
+
   await changeVoters(group.node(2).service, { remove: [2, 3] })
   await group.assertStay('1', 3)
   await changeVoters(group.node(1).service, { add: [2] })
+
   equal(listRemoved(group.node(1).replica), [3])
+
   await group.stop(3)
   await group.list([1, 2], [1, 2])
   await waitUntil(() => listRemoved(group.node(1).replica).length === 0)
@@ -126,20 +132,25 @@ test('a node that was removed by command stays a standby, until it is added or i
 test('the drain of a node ends when it has stopped and left the node list', async () => {
   await using group = await Group.open([1, 2, 3])
   const { replica } = group.node(1)
+
   for (const nodeid of [2, 3]) await replica.admin.drain({ nodeid, wait: false })
   await group.stop(3)
   await group.list([1, 2], [1, 2])
   await waitUntil(() => replica.status.drains.length === 1)
+
   is(replica.status.drains[0]?.nodeid, 2)
 })
 
 test('a standby replaces a voter that stays away, which returns as a standby', async () => {
   await using group = await Group.open([1, 2, 3, 4], { max: 3, replaceAfterMs: 2_000 })
+
   is(group.voters, '1,2,3')
+
   const stoppedMs = performance.now()
   await group.stop(2)
   await group.untilVoters('1,3,4')
   is(performance.now() - stoppedMs > 2_000, true)
+
   await group.start(2)
   await group.assertStay('1,3,4', 2)
 })

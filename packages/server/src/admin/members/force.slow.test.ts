@@ -44,6 +44,7 @@ test.before.each(async (context) => {
   await Promise.all(others.map((replica) => replica.close()))
   await waitUntil(() => context.survivor.status.obstacle?.reason === 'no-quorum')
 })
+
 test.after.each(({ survivor }) => survivor.close())
 
 /** Returns the refusal of an order, or `null` if the group continues. */
@@ -66,8 +67,10 @@ for (const [given, why] of [
 ] as const) {
   test(`the order ${JSON.stringify(given)} is refused at once, and the error contains an order that works`, async (context) => {
     const error = await rejection(context, given)
+
     equal([error?.status, error?.code], [409, 'no-quorum'])
     match(error?.message ?? '', why)
+
     const details = error?.details as { order: ForceOrder }
     is(await rejection(context, details.order), null)
     is(context.survivor.status.primary, true)
@@ -79,13 +82,16 @@ test('an order is refused while the group has a majority', async (context) => {
   const standbys = await Promise.all([2, 3].map((node) => open(context.network, node)))
   await Promise.all([context.survivor, ...standbys].map((replica) => replica.barrier()))
   const error = await rejection(context, { voters })
+
   equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'rejected', [1]])
   match(error?.message ?? '', 'quorate members')
+
   await Promise.all(standbys.map((replica) => replica.close()))
 })
 
 test('an order that has taken effect succeeds, even if the group cannot commit yet', async ({ survivor }) => {
   const { status } = survivor
+
   const replica = {
     status,
     on: () => () => {},
@@ -95,12 +101,14 @@ test('an order that has taken effect succeeds, even if the group cannot commit y
       },
     },
   }
+
   is((await force(replica, { missing: [2, 3], voters: [1] }, 10)).primary, false)
 })
 
 test('an order fails if the missing nodes return before a round has carried it out', async () => {
   const network = new MemoryNetwork({ nodes: voters })
   const [first, ...others] = await Promise.all([open(network, 1), open(network, 2), open(network, 3)])
+
   await Promise.all([first, ...others].map((replica) => replica.ready()))
   network.partition([[1], [2, 3]])
   await waitUntil(() => first.status.obstacle?.reason === 'no-quorum')
@@ -109,6 +117,7 @@ test('an order fails if the missing nodes return before a round has carried it o
   const error = await forcing.catch((error) => error)
   const { nodeids } = first.status.voters
   await Promise.all([first, ...others].map((replica) => replica.close()))
+
   equal([error.code, nodeids], ['rejected', voters])
 })
 
@@ -130,7 +139,9 @@ test('an order succeeds if it follows an ordinary epoch whose event comes late',
       },
     },
   }
+
   const order = { missing: [2, 3], voters: [1] }
+
   is((await force(replica as ForcedReplica, order, 60_000)).primary, true)
 })
 
@@ -142,7 +153,9 @@ test('an order that is never carried out fails at its deadline, even if the grou
     on: (name, listener) => survivor.on(name, listener),
     admin: { force: () => {} },
   }
+
   const error = await force(replica, { voters: [1] }, 10).catch((error) => error)
+
   equal([error.status, error.code], [504, 'undecided'])
 })
 
@@ -160,7 +173,9 @@ test('an order can succeed even if an earlier round fails while the order waits'
     },
     admin: { force: () => void setTimeout(() => survivor.admin.force(order), 20) },
   }
+
   const response = await force(replica, order, 60_000)
+
   equal(response.voters.nodeids, [1])
   is(survivor.status.primary, true)
 })
@@ -180,6 +195,7 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       force() {
         listeners.get('no-quorum')?.({ obstacle: status.obstacle })
         replica.status = { ...status, obstacle: null }
+
         // The round takes longer than `gracePeriodMs`, after which `force` checks the obstacle again.
         setTimeout(() => {
           replica.status = { ...replica.status, generation: 'another' }
@@ -188,7 +204,9 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       },
     },
   }
+
   const response = await force(replica as ForcedReplica, { missing: [2, 3], voters: [1] }, 60_000)
+
   equal(response.members, status.members)
 })
 
@@ -204,6 +222,7 @@ test('an order to a replica without Corosync is refused', async (context) => {
   context.network.crashNode(1)
   await waitUntil(() => context.survivor.status.members.length === 0)
   const error = await rejection(context, { missing: [2, 3], voters: [1] })
+
   equal([error?.status, error?.code], [503, 'corosync-down'])
   match(error?.message ?? '', 'systemctl start corosync')
 })
@@ -223,6 +242,7 @@ logTest('each change is logged as one line that says what is missing and what to
       voters: nodes,
       timeouts: { noQuorumMs: 120_000 },
     })
+
   const first = await open(1)
   const lines: string[] = []
   const expected = [
@@ -232,6 +252,7 @@ logTest('each change is logged as one line that says what is missing and what to
     /^This node is part of a majority/,
     /^This node has left its group, and tries to rejoin: ./,
   ]
+
   const untilLogged = async (count: number): Promise<void> => {
     await waitUntil(() => lines.length >= count)
     for (const [place, line] of lines.entries()) match(line, expected[place] ?? /^$/)
@@ -247,6 +268,7 @@ logTest('each change is logged as one line that says what is missing and what to
   await untilLogged(3)
   network.heal()
   await untilLogged(4)
+
   // The replica also reports `no-quorum`, but that logs no further line.
   const lost = first.once('no-quorum')
   first.admin.tune({ timeouts: { noQuorumMs: 100 } })
@@ -255,6 +277,7 @@ logTest('each change is logged as one line that says what is missing and what to
   await lost
   await Promise.all([first.close(), second.close()])
   await untilLogged(5)
+
   equal(late, [lines[1]])
 })
 

@@ -85,6 +85,7 @@ export class Hosts {
       storage: disk.open(),
       timeouts: { noQuorumMs: hangMs },
     })
+
     // Without listeners, the replica writes these to the process's warnings.
     for (const name of ['warning', 'no-quorum'] as const) replica.on(name, () => {})
     this.#running.set(nodeid, replica)

@@ -40,9 +40,12 @@ function countSurvived({ voters, working }: Situation): number {
 /** Carries out changes until none is left. Returns all situations on the way. */
 function settle(first: Situation, settings: VoterSettings): Situation[] {
   const change = planChange(first, settings)
+
   if (change === null) return [first]
+
   const { add, remove } = change
   ok(add.length <= 1 && remove.length <= 1 && add.every((each) => first.standbys.includes(each)))
+
   const without = (list: readonly number[], gone = remove): number[] =>
     list.filter((each) => !gone.includes(each))
   const next = {
@@ -52,11 +55,13 @@ function settle(first: Situation, settings: VoterSettings): Situation[] {
     gone: without(first.gone),
     standbys: without(first.standbys, add),
   }
+
   return [first, ...settle(next, settings)]
 }
 
 test('no change loses the majority, exceeds the limit, or survives fewer failures unless the list has shrunk', () => {
   let changes = 0
+
   for (const situation of [...combine(7)].map(describe).filter((each) => countSurvived(each) >= 0)) {
     for (const followNodeList of [true, false]) {
       for (const max of [1, 3, 5]) {
@@ -65,21 +70,26 @@ test('no change loses the majority, exceeds the limit, or survives fewer failure
           const before = steps[place] as Situation
           const story = JSON.stringify({ followNodeList, max, before, after })
           const removed = before.voters.filter((each) => !after.voters.includes(each))
+
           const hasShrunk = removed.some((each) => !before.listed.includes(each))
+
           ok(countSurvived(after) >= (hasShrunk ? 0 : countSurvived(before)), story)
           ok(after.voters.length <= Math.max(max, before.voters.length), story)
           ok(hasShrunk || removed.every((each) => before.gone.includes(each)), story)
           ok(followNodeList || (!hasShrunk && after.voters.length === before.voters.length), story)
+
           changes++
         }
       }
     }
   }
+
   ok(changes > 1_000)
 })
 
 test('the group ends with the voters that the documentation promises', () => {
   const working = (count: number): Kind[] => Array(count).fill('working')
+
   const cases: readonly (readonly [readonly Kind[], string, Partial<VoterSettings>?])[] = [
     [['working', 'standby', 'standby'], '1,2,3'],
     [[...working(4), 'standby', 'standby'], '1,2,3,4,5'],
@@ -95,6 +105,7 @@ test('the group ends with the voters that the documentation promises', () => {
     [[...working(4), 'unlisted away', 'standby'], '1,2,3,4,6'],
     [['working', 'away', 'unlisted working'], '1,2,3'],
   ]
+
   for (const [nodes, voters, settings] of cases) {
     equal(`${settle(describe(nodes), { ...defaults, ...settings }).at(-1)?.voters}`, voters, `${nodes}`)
   }

@@ -26,7 +26,8 @@ async function read({ app }: Pick<OpenNode<typeof machine>, 'app'>, series: stri
 test('a service that restarts changes the present voters and begins epochs, but only a partition changes the ring', async () => {
   await using group = await DevGroup.open(service, { log: null })
   const first = group.node(1)
-  const [rings, epochs] = [await read(first, 'ring_changes_total'), await read(first, 'epochs_total')]
+  const rings = await read(first, 'ring_changes_total')
+  const epochs = await read(first, 'epochs_total')
   await group.crash(3)
   await waitUntil(async () => (await read(first, 'voters_present')) === 2)
   equal([await read(first, 'voters '), await read(first, 'voters_present')], [3, 2])
@@ -47,8 +48,10 @@ test('a service that restarts changes the present voters and begins epochs, but 
 
 test('the ring in which a node starts is no change, but the next one is', async () => {
   await using group = await DevGroup.open(service, { log: null })
+
   const readRings = () => Promise.all(group.nodes.map((node) => read(node, 'ring_changes_total')))
   equal(await readRings(), [0, 0, 0])
+
   group.network.partition([[1, 2], [3]])
   await waitUntil(async () => !(await readRings()).includes(0))
   equal(await readRings(), [1, 1, 1])
@@ -58,13 +61,16 @@ test('problems are counted by their code, without their subjects, until they end
   await using group = await DevGroup.open(service, { log: null })
   const node = group.node(1)
   let names = ['secret-1', 'secret-2']
+
   node.service.addProblems(() =>
     names.map((name) => ({ code: 'sold-out', message: name, hint: name, subject: { kind: 'keys', name } })),
   )
   const series = 'problems{code="sold-out",critical="false",node=""}'
   await waitUntil(async () => (await read(node, series)) > 0)
+
   is(await read(node, series), 2)
   is((await node.app.inject('/metrics')).body.includes('secret'), false)
+
   names = []
   await waitUntil(async () => (await read(node, series)) === 0)
 })
@@ -73,6 +79,7 @@ test('the syncs of a storage are measured', async () => {
   const storage = await openStorage({ path: temporaryFolder('metrics') })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const node = await openNode(service, { group: 'idle', transport, voters: [1], storage, log: null })
+
   try {
     await waitUntil(async () => (await read(node, 'disk_sync_duration_seconds_count')) > 0)
     ok((await read(node, 'disk_sync_duration_seconds_sum')) > 0)
@@ -86,7 +93,9 @@ test('a gauge has no value while the state has another version, and the others k
   const refuse = (): never => {
     throw new QuorateError('VersionTooNew', 'The group runs an older version')
   }
+
   addGauges(registry, 'test_', { size: ['Size', refuse], other: ['Other', () => 1] })
+
   equal((await registry.metrics()).match(/^test_.*/gm), ['test_other 1'])
 })
 

@@ -17,19 +17,25 @@ test('queries and watches read the settings, and a change wakes only the watches
       },
     },
   })
+
   await using group = await DevGroup.open(service, { log: null, limits: patientLimits })
   const client = connect<typeof service>([group.url(1)])
   const seen: number[] = []
+
   for await (const _ of client.watch.value()) {
     const readsBefore = valueReads
+
     for await (const most of client.watch.most()) {
       if (seen.push(most) === 2) break
       await group.node(2).service.settings.change('most', '7', 'ann')
     }
+
     is(await client.query.most(), 7)
     is(valueReads, readsBefore)
+
     break
   }
+
   equal(seen, [1_000, 7])
 })
 

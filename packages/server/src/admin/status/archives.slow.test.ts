@@ -23,6 +23,7 @@ for (const policy of ['majority', 'votequorum'] as const) {
     const folder = temporaryFolder('archives')
     const voters = [1, 2]
     const network = new MemoryNetwork({ nodes: voters })
+
     async function open(nodeid: number) {
       const storage = await openStorage({ path: join(folder, `${nodeid}`) })
       const options = {
@@ -33,11 +34,13 @@ for (const policy of ['majority', 'votequorum'] as const) {
         storage,
         log: null,
       }
+
       const node = await openNode(defineService({ machine }), options)
       const isArchived = (): boolean =>
         node.service.status.problems.some((each) => each.code === 'archived' && each.node === 2)
       return { replica: node.replica, isArchived, [Symbol.asyncDispose]: node.close }
     }
+
     await using first = await open(1)
     {
       await using second = await open(2)
@@ -48,14 +51,17 @@ for (const policy of ['majority', 'votequorum'] as const) {
     first.replica.admin.force({ missing: [2], ...(policy === 'majority' && { voters: [1] }) })
     await waitUntil(() => first.replica.status.generation !== generation)
     await first.replica.submit.add()
+
     for (const start of ['return', 'restart']) {
       await using second = await open(2)
       await second.replica.ready()
       await waitUntil(() => second.isArchived() && first.isArchived(), start)
     }
+
     rmSync(join(folder, '2'), { recursive: true })
     await using second = await open(2)
     is(await second.replica.submit.add(), 3)
+
     await waitUntil(() => !first.isArchived())
     is(second.isArchived(), false)
   })

@@ -10,14 +10,18 @@ const start = (folder: string): string[] =>
 
 test('the second crash is a problem, until a clean stop', () => {
   const folder = temporaryFolder('crashes')
+
   equal([start(folder), start(folder), start(folder), start(folder)], [[], [], ['2'], ['3']])
+
   countCrashes(folder, false).reset()
   equal([start(folder), start(folder)], [[], []])
 })
 
 test('old crashes and a damaged file count for nothing', () => {
   const folder = temporaryFolder('crashes')
+
   writeFileSync(join(folder, 'crashes'), `${Date.now() - 3_601_000} \0x`)
+
   equal(start(folder), [])
 })
 

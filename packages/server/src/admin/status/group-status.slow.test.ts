@@ -6,6 +6,7 @@ test('a node that joins the majority lists the problems of the group immediately
   await using group = await openCounters()
   const { app, replica, service } = group.node(3)
   const lost = replica.once('no-quorum')
+
   group.network.partition([[1, 2], [3]])
   await lost
   service.addProblems(() => (service.state.value > 0 ? [{ code: 'used', message: '', hint: '' }] : []))
@@ -14,6 +15,7 @@ test('a node that joins the majority lists the problems of the group immediately
   group.network.heal()
   await joined
   await replica.barrier()
+
   match((await app.inject('/queries/admin/status')).body, '"code":"used"')
 })
 

@@ -31,24 +31,31 @@ test('a problem precedes the rejections, and a higher limit ends them', async ()
     bounds,
     log: null,
   })
+
   const expectMetric = async (text: string): Promise<void> => {
     await waitUntil(async () => (await service.metrics.metrics()).includes(text))
     match(await service.metrics.metrics(), text)
   }
+
   try {
     await replica.submit.add(70_000)
+
     await expectMetric('quorate_state_bytes 70')
     await expectMetric('code="memory-nearly-full"')
+
     await replica.submit.add(30_000)
     await expectMetric('code="memory-full"')
     is(await replica.submit.add(1).catch(({ code }) => code), 'memory-full')
+
     const add = (key: string) => replica.with({ idempotency: { client: 'ann', key } }).submit.add(1)
     const readRejection = () =>
       add('first').then(
         () => 'none',
         ({ message }) => message,
       )
+
     match(await readRejection(), 'a retry needs a new one')
+
     replica.admin.tune({ limits: { stateBytesMax: 200_000 } })
     await add('second')
     match(await readRejection(), 'a retry needs a new one')
@@ -65,6 +72,7 @@ test('clients that fill the room for idempotency keys are reported, and block no
     prefixKinds: ['things'],
     commands: { echo: { role: 'client', names } },
   })
+
   await using group = await DevGroup.open(definition, { log: null, limits: patientLimits, insecure: false })
   await group.createToken('ann', { role: 'client', token: 'ann' })
   await group.createToken('team', { role: 'operator', token: 'team', prefixes: { things: ['a'] } })
@@ -80,14 +88,18 @@ test('clients that fill the room for idempotency keys are reported, and block no
     return (await app.inject({ method: 'POST', url: '/commands/echo', headers, payload: `${length}` }))
       .statusCode
   }
+
   const untilReported = (code: string) =>
     waitUntil(async () => (await service.metrics.metrics()).includes(code))
   replica.admin.tune({ limits: { stateBytesMax: 20e6 } })
   is(await echo('ann', 4_600_000), 200)
+
   await untilReported('idempotency-nearly-full')
   is(await echo('team', 400_000), 200)
+
   await untilReported('idempotency-full')
   equal([await echo('ann'), await echo('team'), await echo('admin')], [429, 429, 200])
+
   replica.admin.tune({ limits: { stateBytesMax: 50e6 } })
   await waitUntil(() => replica.status.memory.bytesMax === 50e6)
   is(await echo('ann'), 200)

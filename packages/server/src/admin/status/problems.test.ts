@@ -25,16 +25,19 @@ function watch(...finders: readonly FindProblems[]) {
     problems.recordChanges({ problems: problems.listForGroup(null) })
     return problems.listForGroup(null).map(({ message }) => message)
   }
+
   return { problems, check, events: () => timeline.since(0).map(({ message }) => message) }
 }
 
 test('a problem that lasts is recorded once at its start, and once at its end', () => {
   let names = ['a', 'brief']
   const { check, events } = watch(() => names.map(failing))
+
   check()
   names = ['a']
   for (const _ of [1, 2, 3]) check()
   names = []
+
   equal(check(false), ['a fails'], 'A node without a majority has no newer state')
   equal(check(), [])
   equal(events(), ['a fails. Fix it', 'Resolved: a fails'])
@@ -46,7 +49,9 @@ test('an identity with prefixes sees only the problems of its own names', () => 
     failing('bank/a'),
     ...checkQuota('store', 'It', 9, 10, ''),
   ])
+
   is(check().length, 3)
+
   const see = (prefixes: Record<string, string[]>) =>
     problems.listForGroup(prefixes).map(({ message }) => message)
   equal([see({ jobs: ['shop/'] }), see({ keys: ['shop/'] })], [['shop/a fails'], []])
@@ -57,28 +62,33 @@ test('many problems are counted, and a check that throws hides no others', () =>
     throw error
   }
   const many = () => Array.from({ length: 25 }, (_, place) => failing(`${place}`))
+
   const found = watch(
     fail(new Error('a bug')),
     fail(new QuorateError('Rejected', 'Other version')),
     many,
   ).check()
+
   is(found.length, 12)
   match(`${found[0]} ${found.at(-1)}`, /a bug 15 more problems/)
 })
 
 test('a flood of one kind of events is bounded, and pushes out no other kind', () => {
   const timeline = new Timeline(null)
+
   timeline.close()
   timeline.record({ kind: 'ring', level: 'info', message: 'first' })
   for (let count = 0; count < 10_000; count++) {
     timeline.record({ kind: 'run', level: 'warn', message: 'x'.repeat(5_000) })
   }
+
   const [first, ...runs] = timeline.since(0)
   equal([first?.message, runs.length, runs.at(-1)?.id, runs[0]?.message.length], ['first', 100, 101, 1_001])
 })
 
 test('only the last credential of an identity is reported, shortly before it expires', () => {
   const dayMs = 86_400_000
+
   const count = (...lifetimes: readonly (readonly [ageDays: number, leftDays: number | null])[]): number => {
     const credentials = lifetimes.map(([age, left]) => ({
       id: '',
@@ -89,6 +99,7 @@ test('only the last credential of an identity is reported, shortly before it exp
     }))
     return findExpiring({ name: 'shop', role: 'client', prefixes: null, credentials }).length
   }
+
   equal([count([80, 10]), count([6, 1])], [1, 1])
   equal([count([70, 20]), count([1, 6]), count([0.9, 0.01]), count([90, -1]), count()], [0, 0, 0, 0, 0])
   equal([count([80, 10], [1, 89]), count([1, null], [80, 10])], [0, 0])
@@ -96,9 +107,11 @@ test('only the last credential of an identity is reported, shortly before it exp
 
 test('a check costs little, however many problems there are', () => {
   let count = 0
+
   const { check } = watch(function* () {
     while (count < 20_000) yield failing(`${count++}`)
   })
+
   match(`${check().at(-1)}`, /^At least 100 more problems/)
   is(count, 110)
 })

@@ -18,6 +18,7 @@ test.before.each(async (context) => {
   context.network = new MemoryNetwork({ nodes: [1, 2, 3], queueMessagesMax: 1 })
   context.reports = await join(context.network, 1)
 })
+
 test.after.each(({ reports }) => reports.close())
 
 async function join(network: MemoryNetwork, nodeid: number, name = `host ${nodeid}`): Promise<Reports> {
@@ -48,12 +49,14 @@ async function untilSilent(context: Context, isSilent: boolean, from?: Reports):
 
 test('a node that has left is still listed if it is a voter', async (context) => {
   equal(known(context)[1], { node: 2, ...placeholderReport, state: 'silent', heardMs: null })
+
   const others = [await join(context.network, 2), await join(context.network, 3)]
   await untilNamed(context, 'host 1', 'host 2', 'host 3')
   for (const other of others) await other.close()
   await untilNamed(context, 'host 1', 'host 2')
   await untilSilent(context, true)
   equal(context.reports.urls, ['http://node1', 'http://node2'])
+
   const again = await join(context.network, 2, 'new host')
   await untilNamed(context, 'host 1', 'new host')
   await again.close()
@@ -75,30 +78,38 @@ test('damaged and foreign messages are ignored', async (context) => {
     { startedMs: Number.MAX_VALUE },
     { reaches: Array.from({ length: 10_000 }, (_, nodeid) => nodeid) },
   ].map((values) => JSON.stringify({ ...report, name: 'wrong', ...values }))
+
   const wrong = ['', '{', 'null', '{}', '\xff', ...unusable]
   const stranger = await context.network.node(2).join('demo.status', () => {})
+
   for (const message of [JSON.stringify(report), ...wrong]) {
     await waitUntil(() => stranger.send(Buffer.from(message, 'latin1')))
   }
+
   // The report of node 3 arrives after all these messages.
   const last = await join(context.network, 3)
   await waitUntil(() => known(context)[2]?.name === 'host 3')
+
   is(known(context)[1]?.name, 'host 2')
+
   await last.close()
   await stranger.close()
 })
 
 test('a report that finds no room in the queue is dropped, and a later one arrives', async (context) => {
   const other = await join(context.network, 2)
+
   for (let count = 0; count < 10; count++) other.send()
   await untilSilent(context, false, other)
   context.network.crashNode(2)
   other.send()
   await untilSilent(context, true)
   is(other.view, null)
+
   context.network.restartNode(2)
   await untilSilent(context, false, other)
   equal(other.view?.nodeids, [1, 2, 3])
+
   await other.close()
 })
 
@@ -110,15 +121,19 @@ test('an event from before the join reaches the other nodes', async () => {
     ({ message }) => messages.push(message),
   )
   const second = new Reports(() => placeholderReport)
+
   await first.join(network.node(1), 'demo')
   second.share({ kind: 'transfer', level: 'info', message: 'early', facts: {} })
   await second.join(network.node(2), 'demo')
+
   await waitUntil(() => {
     if (messages.length > 0) return true
     second.send()
     return false
   })
+
   equal(messages, ['early'])
+
   await Promise.all([first.close(), second.close()])
 })
 
@@ -126,6 +141,7 @@ test('a pause of this process does not count as a stall of Corosync', async ({ r
   await waitUntil(() => !(reports.view === null || reports.quietMs > 0))
   await sleep(100)
   is(reports.quietMs, 0)
+
   const startMs = performance.now()
   reports.send()
   ok(reports.quietMs <= 1_000 + (performance.now() - startMs))

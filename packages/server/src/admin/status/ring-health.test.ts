@@ -50,6 +50,7 @@ class Host {
       this.#rings += 1
       await this.wait(1)
     }
+
     const { instability } = this.health
     return instability === null ? 'stable' : `${instability.message}. ${instability.hint}`
   }
@@ -75,7 +76,9 @@ test('the advice has a way out if the stop hangs, since Pacemaker needs a stable
 test('the ring is stable again when no ring forms for a while, or when a host comes or goes', async () => {
   for (const cure of [(host: Host) => host.wait(9), (host: Host) => host.cutOff(3).wait(1)]) {
     const host = new Host(2)
+
     match(await host.formRings(10), /keeps forming/)
+
     await cure(host)
     is(host.health.instability, null)
   }
@@ -83,6 +86,7 @@ test('the ring is stable again when no ring forms for a while, or when a host co
 
 test('a daemon that completes no ring does not respond, which is reported until the rings stop', async () => {
   const host = new Host(2)
+
   await host.wait(1)
   let respond = (): void => {}
   host.synchronized = new Promise((resolve) => {
@@ -90,9 +94,11 @@ test('a daemon that completes no ring does not respond, which is reported until 
   })
   is(await host.formRings(1), 'stable')
   match(await host.formRings(4), /keeps forming new rings, or hangs.*status" on nodes 1, 3.*KILL corosync/)
+
   respond()
   await host.wait(2)
   match(await host.formRings(0), /keeps forming new rings, which/)
+
   await host.wait(9)
   is(host.health.instability, null)
 })
@@ -113,6 +119,7 @@ test('a link is a problem if it stays down, unless its host may be dead', async 
     await host.wait(seconds, changes)
     return `${host.health.linkProblems.map(({ message }) => message)}`
   }
+
   is(await listAfter(5), '')
   match(await listAfter(6), /link 1 to node 3$/)
   is(await listAfter(60, { isStalled: true }), '')
@@ -121,9 +128,11 @@ test('a link is a problem if it stays down, unless its host may be dead', async 
 
 test('nothing is claimed while Corosync is down', async () => {
   const host = new Host(1).cutOff(3)
+
   await host.formRings(4)
   host.isRunning = false
   await host.wait(1)
+
   const { links, linkProblems, instability } = host.health
   equal([links, linkProblems, instability], [[], [], null])
 })

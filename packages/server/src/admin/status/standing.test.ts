@@ -37,6 +37,7 @@ test('a node reports a rival history, whether it serves or not', () => {
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
   const codeOf = (changes: object): string =>
     [...findNodeProblems({ ...healthy, ...changes })][0]?.code ?? 'ok'
+
   is(codeOf({}), 'ok')
   is(codeOf({ stored: null }), 'ok')
   is(codeOf({ stored: { waitingMs: 5000 } }), 'ok')
@@ -60,6 +61,7 @@ test('a process is slow if most of its checks are late, and its disk is then not
       .findProblems({ stored: { writeMs, waitingMs: 0 } } as ReplicaStatus)
       .map(({ code }) => code)
   }
+
   equal(codesAfter([60_000, 1, 1], 5), [])
   equal(codesAfter([60_000, 1, 1], 600), ['slow-disk'])
   equal(codesAfter([900, 300, 1, 4000, 700, 900], 600), ['slow-process'])
@@ -94,11 +96,13 @@ function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0
     instability: null,
     ...ring,
   }
+
   return summarize(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
 }
 
 test('a problem that is not critical is counted, and hides no critical one', () => {
   const minor = { problems: [{ ...trouble, isCritical: false }] }
+
   equal(standingOf([{}, minor]), {
     ok: true,
     code: 'ok',
@@ -119,12 +123,15 @@ test('a stall names the members of the ring to which no link is up', () => {
 
 test('rings that keep forming come before the lost majority that they cause', () => {
   const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...trouble, code: 'no-quorum' }] }
+
   const instability = { code: 'ring-unstable', message: '', hint: '' }
+
   is(standingOf([alone], 4_000, { instability }).code, 'ring-unstable')
 })
 
 test('a drained node is no problem, unless no other is left to work', () => {
   const drained = { drain: { until: 'resume' as const, effects: [], isLeading: false } }
+
   equal(standingOf([{}, drained]), {
     ok: true,
     code: 'ok',
@@ -135,6 +142,7 @@ test('a drained node is no problem, unless no other is left to work', () => {
 
 test('a group reports its worst problem, and where it is', () => {
   equal(standingOf([]), { ok: true, code: 'ok', message: 'All nodes are ready' })
+
   const lags = { applied: 89 }
   const differs = { problems: [trouble] }
   const joins: Partial<NodeReport> = { state: 'catching-up', problems: [{ ...trouble, code: 'catching-up' }] }
@@ -151,12 +159,14 @@ test('a group reports its worst problem, and where it is', () => {
     problems.unshift(problem)
     is(standingOf([{}, problem, problems[1] ?? {}]).code, code)
   }
+
   is(standingOf([alone, silent]).code, 'no-quorum')
   equal(standingOf([{}, differs]).message, 'Node 2: It differs. Look for a bug')
 })
 
 test('the fix for a silent voter depends on whether Corosync runs on its node', () => {
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
+
   match(standingOf([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
   match(standingOf([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)
   match(standingOf([{}, {}, { ...silent, heardMs: null }]).message, /^Node 3 has not reported yet/)
@@ -170,12 +180,14 @@ test('the fix for a silent voter depends on whether Corosync runs on its node', 
 test('a missing direct connection is a problem only if it lasts, and the node is not silent', () => {
   const blocked = new DirectChannelMonitor()
   const nodes = [nodeOf(1), nodeOf(2), nodeOf(3, { state: 'silent' })]
+
   const check = (times: number, nodeids: number[]): string => {
     for (let i = 0; i < times; i++) {
       blocked.sample({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
     }
     return blocked.problems.map(({ message }) => message).join()
   }
+
   is(check(15, [2, 3]), '')
   match(check(1, [2, 3]), /node 2,/)
   is(check(1, [3]), '')

@@ -19,6 +19,7 @@ const test = suite<Context>('status')
 test.before.each(async (context) => {
   context.group = await openCounters()
 })
+
 test.after.each(({ group }) => group.close())
 
 type Node = Pick<OpenNode<typeof counter>, 'app'>
@@ -39,6 +40,7 @@ const hasProblem =
 test('each node describes all nodes', async ({ group }) => {
   for (const { app, service } of group.nodes) {
     const status = await waitForValue(() => statusOf({ app }), isFine)
+
     equal([status.node, status.group, status.services], [service.nodeid, 'dev', ['counter']])
     equal([status.quorum, status.voters.nodeids, status.ring?.nodeids], [true, [1, 2, 3], [1, 2, 3]])
     for (const { node, url, reaches, state, role } of status.nodes) {
@@ -52,6 +54,7 @@ test('both sides of a partition say what is wrong, until the network is back', a
   const majority = await waitForValue(() => statusOf(group.node(1)), hasStates('ready', 'ready', 'silent'))
   equal([majority.quorum, majority.standing.code], [true, 'silent'])
   match(majority.standing.message, /^Node 3 has not reported for \d+ s\. Start the node/)
+
   const minority = await waitForValue(
     () => statusOf(group.node(3)),
     hasStates('silent', 'silent', 'no-quorum'),
@@ -59,6 +62,7 @@ test('both sides of a partition say what is wrong, until the network is back', a
   equal([minority.quorum, minority.standing.ok], [false, false])
   match(minority.standing.message, 'nodes 1, 2 are missing')
   equal(minority.ring?.nodeids, [3])
+
   group.network.heal()
   for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
 })
@@ -66,7 +70,9 @@ test('both sides of a partition say what is wrong, until the network is back', a
 test('a node is reported as silent while its service is down', async ({ group }) => {
   await group.crash(3)
   const { standing } = await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
+
   match(standing.message, 'Corosync runs there, so start or restart the service')
+
   await group.restart(3)
   await waitForValue(() => statusOf(group.node(1)), isFine)
 })
@@ -77,7 +83,9 @@ test('a node whose daemon has died says so, and reports again when the daemon is
     () => statusOf(group.node(3)),
     ({ quorum }) => !quorum,
   )
+
   equal([standing.code, ring], ['corosync-down', null])
+
   await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
   group.network.restartNode(3)
   for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
@@ -96,11 +104,13 @@ test('the load of each second is kept, and the status shows the load of the last
     () => statusOf({ app }),
     (status) => status.nodes.every(isBusy),
   )
+
   isOver = true
   await submitting
   const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }
   ok(p50 > 0 && p99 >= p50)
   is(nodes[1]?.latencyMs, null)
+
   const samples: Sample[] = (await app.inject('/queries/admin/load')).json().result
   ok(samples.some((sample) => sample.p50 === p50 && sample.commitsPerSecond > 0))
 })
@@ -116,6 +126,7 @@ test('a stream sends the status at once, and then each second, even without a ma
     times.push((JSON.parse(data) as Status).timeMs)
     if (times.length === 3) break
   }
+
   equal([...new Set(times)].length, 3)
 })
 
@@ -130,6 +141,7 @@ test('the other nodes name a node with a slow disk, until it is fast again', asy
     },
     close: () => synced.then(() => disk.close()),
   }
+
   await context.group.close()
   context.group = await openCounters({ optionsOf: (nodeid) => (nodeid === 3 ? { storage } : {}) })
   const first = context.group.node(1)
@@ -137,7 +149,9 @@ test('the other nodes name a node with a slow disk, until it is fast again', asy
     await Promise.all([first.replica.submit.add(1), sleep(100)])
     return (await statusOf(first)).problems.find(({ code }) => code === 'slow-disk')
   }
+
   is((await waitUntil(writeAndFind)).node, 3)
+
   isSlow = false
   await waitUntil(async () => (await writeAndFind()) === undefined)
 })

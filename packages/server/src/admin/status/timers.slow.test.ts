@@ -32,11 +32,15 @@ test('late and postponed timers are problems until the hints are followed', asyn
       const codes = (await service.metrics.metrics()).match(/timers-\w+(?=".* 1$)/gm) ?? []
       return codes.sort().join(' ') === expected
     })
+
   try {
     const { submit } = replica.with({ caller: { name: 'user:ann', role: 'client' } })
+
     for (let count = 0; count < 6; count++) await submit.remind()
     await untilReported('timers-postponed')
+
     equal(replica.status.timers, { lateMs: 0, postponed: 2 })
+
     await submit.lag()
     await untilReported('timers-late timers-postponed')
     await submit.cancel()
@@ -51,11 +55,13 @@ test('late and postponed timers are problems until the hints are followed', asyn
 test('timers that are late only briefly are no problem', () => {
   const status = { nowMs: 0, timers: { lateMs: 0, postponed: 0 } }
   const check = createTimerCheck({ status })
+
   const counts = [9_000, 9_000, 0, 2_000, 2_000, 2_000, 1_999].map((lateMs) => {
     status.nowMs += 1_000
     status.timers.lateMs = lateMs
     return [...check()].length
   })
+
   equal(counts, [0, 0, 0, 0, 0, 1, 0])
 })
 

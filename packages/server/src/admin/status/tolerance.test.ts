@@ -17,7 +17,9 @@ for (const [policy, voters, hosts, setting, expected] of [
     const listed = [1, 2, 3, 4].slice(0, hosts)
     const device = { model: setting === 'qdevice' ? 'net' : undefined, votes: undefined }
     const settings = { twoNode: setting === 'two_node', device }
+
     const found = findToleranceProblems({ nodeids: listed.slice(0, voters), policy }, listed, settings)
+
     is(`${[...found].map(({ code }) => code)}`, expected)
   })
 }

@@ -79,9 +79,11 @@ test('states that differ are a critical problem until they agree, and the probes
 
 test('a timer and a leader that throw are problems, which do not quote their errors', async () => {
   await using group = await open()
+
   await group.node(1).replica.submit.schedule(undefined)
   group.node(1).replica.whileLeading(fail)
   await untilProblem(group, 'machine-failed')
+
   not.match(JSON.stringify(await untilProblem(group, 'leading-failed')), 'secret')
 })
 

@@ -96,12 +96,15 @@ const enable = async (): Promise<string> =>
 
 async function issue(name: string, fields: object = { role: 'client' }): Promise<Pair> {
   const { publicKey, privateKey: key } = createKeys()
+
   const response = await send('POST', '/commands/admin/issueCertificate', {
     identity: name,
     publicKey,
     ...fields,
   })
+
   is(response.status, 200)
+
   return { cert: ((await response.json()) as { result: Pair }).result.cert, key }
 }
 
@@ -116,12 +119,15 @@ test.before(async () => {
   group = await openCounters({ insecure: false, allowedHosts: ['counter.example'], log })
   operator = await group.createToken('root', { role: 'operator' })
 })
+
 test.after(() => group.close())
 
 test('only an operator without restrictions manages TLS', async () => {
   const client = await group.createToken('app', { role: 'client' })
   const restricted = await group.createToken('admin', { role: 'operator', prefixes: {} })
+
   const body = { publicKey: createKeys().publicKey, role: 'operator' }
+
   for (const [token, status] of [
     ['unknown', 401],
     [client, 403],
@@ -143,10 +149,13 @@ test('only an operator without restrictions manages TLS', async () => {
 
 test('all nodes get a certificate and a key of their own from one authority, however often it is enabled', async () => {
   const authorities = await Promise.all([enable(), enable()])
+
   ca = await enable()
   equal(authorities, [ca, ca])
+
   const certificates = await Promise.all([1, 2, 3].map((nodeid) => untilSecure(group.url(nodeid), ca)))
   is(new Set(certificates.map(({ publicKey }) => publicKey.export({ type: 'spki', format: 'pem' }))).size, 3)
+
   await untilSecure(group.url(3), ca, { servername: 'counter.example' })
   is(await lookAt(group.url(3), ca, { servername: 'other.example' }), 'ERR_TLS_CERT_ALTNAME_INVALID')
   is(await (await fetch(`${group.url(3)}/tls/ca`)).text(), ca)
@@ -161,22 +170,27 @@ test('a blank node gets a certificate when it has joined', async () => {
 test('a client certificate stands for its identity until it is revoked, which also ends its streams', async () => {
   const pair = await issue('shop')
   const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
+
   const { result: identity } = resultOf<{ result: object }>(
     await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' })),
   )
   equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
+
   const stream = await begin(`${group.url(2)}/watches/changes`, { ca, ...pair })
   const ended = text(stream)
   await send('POST', '/commands/admin/revoke', { identity: 'shop' })
   equal([stream.statusCode, (await ended).endsWith('event: reauthenticate\ndata: {}\n\n')], [200, true])
   // This request uses the connection that was opened before the revocation.
   is((await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' }))).status, 401)
+
   nodes.close()
 })
 
 test('a client certificate expires, and a token takes precedence over it', async () => {
   const expired = await issue('brief', { role: 'client', ttlMs: 1 })
+
   match((await identify(expired))[1], /certificate expired/)
+
   const headers = { authorization: `Bearer ${operator}` }
   match((await identify(await issue('both'), { headers }))[1], '"name":"root"')
 })
@@ -185,7 +199,9 @@ test('not even the key of the authority makes a client certificate', async () =>
   const issuer = findCa(group.node(1).replica) as Pair
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const key = `${keys.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
+
   const forged = { cert: await certifyClient(issuer, 'root', keys.publicKey, null), key }
+
   for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])]) {
     is((await identify(pair))[0], 401)
   }
@@ -193,7 +209,9 @@ test('not even the key of the authority makes a client certificate', async () =>
 
 test('a foreign web page cannot use the certificate that a browser sends by itself', async () => {
   const pair = await issue('browser')
+
   const from = (site: string) => ({ headers: { origin: 'https://evil.example', 'sec-fetch-site': site } })
+
   equal(
     [(await identify(pair, from('cross-site')))[0], (await identify(pair, from('same-origin')))[0]],
     [403, 200],
@@ -208,6 +226,7 @@ test('only a public key of P-256 is certified', async () => {
       publicKey,
       role: 'client',
     })
+
     is(response.status, 400)
     not.match(await response.text(), 'PRIVATE')
   }
@@ -220,12 +239,15 @@ test('no answer and no line of the log contains a private key, a token or its ha
     (path) => !/^\/(watches|commands|backup)/.test(path),
   )
   const texts = [logged]
+
   for (const path of paths) {
     texts.push(await (await send(path.startsWith('/queries') ? 'POST' : 'GET', path)).text())
   }
+
   for (let index = 1; index <= replica.history.last; index++) {
     texts.push(await (await send('POST', '/queries/admin/logState', { index })).text())
   }
+
   ok(paths.includes('/queries/admin/log') && logged.includes('enableTls'))
   for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)]) {
     not.match(texts.join(), secret)
@@ -233,9 +255,12 @@ test('no answer and no line of the log contains a private key, a token or its ha
 })
 
 test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
-  const [old, pair] = [ca, await issue('lasting')]
+  const old = ca
+
+  const pair = await issue('lasting')
   is((await send('POST', '/commands/admin/disableTls')).status, 200)
   is(await lookAt(group.url(1), old), 'EPROTO')
+
   ca = await enable()
   await untilSecure(group.url(2), ca)
   is(typeof (await lookAt(group.url(2), old)), 'string')
@@ -246,6 +271,7 @@ test('a late copy of enableTls or disableTls changes nothing', async () => {
   const own = await openCounters({ limits: patientLimits })
   await using _ = { [Symbol.asyncDispose]: () => own.close() }
   const token = await own.createToken('root', { role: 'operator' })
+
   const submit = async (name: string, key: string): Promise<boolean> => {
     const headers = { authorization: `Bearer ${token}`, 'idempotency-key': key }
     is(
@@ -254,6 +280,7 @@ test('a late copy of enableTls or disableTls changes nothing', async () => {
     )
     return findCa(own.node(1).replica) !== undefined
   }
+
   is(await submit('disableTls', 'first'), false)
   is(await submit('enableTls', 'second'), true)
   is(await submit('disableTls', 'first'), true)
@@ -280,16 +307,19 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
     voters: [1],
     log: null,
   }
+
   const node = await openNode(counterService, {
     ...defaults,
     limits: patientLimits,
     addresses: [second],
     ...options,
   })
+
   opened.push(node)
   const port = Number(new URL(await node.listen(0, host)).port)
   const send = (method: string, path: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, { method, headers: { authorization: 'Bearer secret' } })
+
   return {
     node,
     port,
@@ -307,12 +337,15 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
 
 alone('it opens with TLS, is advertised, and closes again', async () => {
   const { enable, outer, send } = await open()
+
   const advertised = async (): Promise<unknown> =>
     ((await (await send('GET', '/queries/admin/status')).json()) as { result: { nodes: { url: unknown }[] } })
       .result.nodes[0]?.url
   is(await lookAt(outer, ''), 'ECONNREFUSED')
+
   const { ca, url } = await enable()
   equal([url, await advertised(), typeof (await lookAt(outer, ca))], [outer, outer, 'object'])
+
   await send('POST', '/commands/admin/disableTls')
   equal([await advertised(), await lookAt(outer, ca)], [null, 'ECONNREFUSED'])
 })
@@ -336,8 +369,10 @@ alone(
   async () => {
     const { enable, own, outer, port, node } = await open()
     const other = createServer()
+
     await listen(other, port, second)
     const { error } = await enable().finally(() => other.close())
+
     match(`${error?.message}`, /already in use/)
     is(typeof (await lookAt(own, `${findCa(node.replica)?.cert}`)), 'object')
     is((await enable()).url, outer)
@@ -347,10 +382,13 @@ alone(
 alone("a node with the operator's own certificate keeps it, and accepts client certificates", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'))
   const paths = certify(folder, 'own')
-  const [tls, ca] = [new Tls(paths), readFileSync(paths.cert, 'utf8')]
+  const tls = new Tls(paths)
+  const ca = readFileSync(paths.cert, 'utf8')
+
   rmSync(folder, { recursive: true })
   const { enable, own, outer, node } = await open({ tls })
   is((await enable()).url, outer)
+
   const { publicKey, privateKey: key } = createKeys()
   const headers = { authorization: 'Bearer secret' }
   const body = { identity: 'ann', publicKey, role: 'reader' }
@@ -363,11 +401,14 @@ alone("a node with the operator's own certificate keeps it, and accepts client c
 alone(
   'without a majority, a node opens it after a restart, and renews its certificate as its clock demands',
   async () => {
-    const [disk, network, voters] = [new MemoryDisk(), new MemoryNetwork({ nodes: [1, 2] }), [1, 2]]
+    const disk = new MemoryDisk()
+    const network = new MemoryNetwork({ nodes: [1, 2] })
+    const voters = [1, 2]
     const both = await Promise.all([
       open({ voters, transport: network.node(1), storage: disk.open() }),
       open({ voters, transport: network.node(2) }),
     ])
+
     await both[0].node.replica.ready()
     const { cert: ca } = await ensureCa(both[0].node.replica, { deadlineMs: 60_000 })
     await Promise.all(both.map(({ node }) => node.close()))
@@ -378,9 +419,13 @@ alone(
       storage: disk.open(),
       advertise,
     })
+
     let last = (await lookAt(outer, ca)) as X509Certificate
+
     equal([last.checkHost('counter.example'), node.replica.status.primary], ['counter.example', false])
+
     const { now } = Date
+
     try {
       for (const days of [31, 0]) {
         Date.now = () => now() + days * 86_400_000
@@ -389,6 +434,7 @@ alone(
           last = await untilSecure(outer, ca, { rejectUnauthorized: false })
           return last.serialNumber !== before
         })
+
         is(Math.round((Date.parse(last.validTo) - now()) / 86_400_000), days + 90)
       }
     } finally {

@@ -26,11 +26,13 @@ async function buildAndRun(code: string, withoutFiles: readonly string[] = [own]
   write(entry, code)
   write(join(project, 'package.json'), '{ "sideEffects": false }')
   write(join(host, 'node_modules/planted/index.js'), "console.log('planted code runs')")
+
   await buildService(entry, join(host, 'votes.mjs'), {
     conditions: ['@quorate/source'],
     nodePaths: [],
     withoutFiles,
   })
+
   return spawnSync(process.execPath, ['votes.mjs'], { cwd: host, env: {}, encoding: 'utf8' })
 }
 
@@ -46,12 +48,14 @@ test('a bundle loads built-in modules, and no other code from outside of itself'
     'require.resolve(name)',
     'import.meta.resolve(name)',
   ]
+
   const attempt = (way: string, name: string): string => `
     try { const name = process.env.UNSET ?? '${name}'; ${way.replace('NAME', name)}; console.log('loaded') }
     catch (error) { console.log(error.code) }`
   const { stdout, stderr } = await buildAndRun(`import { createRequire } from 'node:module'
     ${ways.map((way) => attempt(way, 'planted') + attempt(way, 'os')).join('')}
     await new Function('return import("planted")')().catch(() => console.log('no import'))`)
+
   equal(stdout.split('\n'), [...ways.flatMap(() => ['MODULE_NOT_FOUND', 'loaded']), 'no import', ''], stderr)
 })
 
@@ -63,6 +67,7 @@ test('a bundle keeps the strings, the strict mode and the path of its module', a
 
 test('a bundle fails if its module throws, or waits for nothing', async () => {
   const { status, stderr } = await buildAndRun("throw new Error('No JWT_SECRET')")
+
   is(status, 1)
   match(stderr, 'No JWT_SECRET')
   match(stderr, '/etc/default/votes')
@@ -83,15 +88,18 @@ test('the build fails for each way to find a file, and names the package that th
     "import { createRequire } from 'module'; const require = createRequire(import.meta.url); export default () => require.resolve('./a')",
     "module.exports = require('@ways/0')",
   ]
+
   const names = ways.map((way, place) => {
     write(join(project, `node_modules/@ways/${place}/index.js`), way)
     write(join(project, `node_modules/@ways/${place}/addon.node`), '')
     return `@ways/${place}`
   })
+
   const code = `console.log([import.meta.url, ${names.map((name) => `await import('${name}')`)}].length)`
   const advises = (expected: readonly string[]) => ({
     message: new RegExp(`--without-files ${expected.join(' ')}\n`),
   })
+
   await rejects(buildAndRun(code, []), advises([own, ...names]))
   await rejects(buildAndRun(code, [own, '@ways/0']), advises(names.slice(1)))
   is((await buildAndRun(code, [own, ...names])).stdout, `${ways.length + 1}\n`)
@@ -112,12 +120,15 @@ test('unused code, strings and local names do not fail the build', async () => {
 
 test('without its files, a package uses its fallback, and finds nothing beside the build', async () => {
   write(join(project, 'node_modules/optional/addon.node'), '')
+
   write(
     join(project, 'node_modules/optional/index.js'),
     `try { require('./addon.node') } catch { console.log('fallback') }
     require('fs').readFileSync(require('path').join(__dirname, '../node_modules/planted/index.js'))`,
   )
+
   const { stdout, stderr } = await buildAndRun("await import('optional')", ['optional'])
+
   is(stdout, 'fallback\n')
   match(stderr, /ENOTDIR.*--without-files/)
 })

@@ -27,8 +27,10 @@ async function run(...args: string[]) {
         using _ = { [Symbol.dispose]: () => unreachable('The cleanup has failed.') }
         throw new UsageError('This name is too messy.')
       }
+
       received = { name, ...options }
     })
+
   const code = await runCli(cli, args, {
     out: (text) => {
       printed.out += text
@@ -37,6 +39,7 @@ async function run(...args: string[]) {
       printed.err += text
     },
   })
+
   return { code, ...printed, received }
 }
 
@@ -53,6 +56,7 @@ test('arguments and options arrive with their types', async () => {
 
 test('--help prints the help on stdout and succeeds', async () => {
   const { code, out, err } = await run('--help')
+
   is(code, 0)
   match(out, /^Usage: greet \[options\] <name>\n/)
   is(err, '')
@@ -70,6 +74,7 @@ for (const [name, args, message] of [
 ] as const) {
   test(`${name} leads to exit code 2, and the error points to --help`, async () => {
     const { code, out, err } = await run(...args)
+
     equal([code, out], [2, ''])
     match(err, message)
     match(err, /See greet --help\.\n$/)
@@ -97,6 +102,7 @@ test('an error of a nested command points to the help of that command', async ()
 
 async function runNested(...args: string[]) {
   const town = createCli('town', 'A town.')
+
   town
     .command('people')
     .command('greet')
@@ -105,6 +111,7 @@ async function runNested(...args: string[]) {
       if (name === 'nobody') throw new UsageError('This name is reserved.')
       throw name === 'ghost' ? new CliError(3, 'No such ghost.') : new CliError(7)
     })
+
   let err = ''
   const code = await runCli(town, ['people', ...args], {
     out: () => undefined,
@@ -112,12 +119,14 @@ async function runNested(...args: string[]) {
       err += text
     },
   })
+
   return { code, err }
 }
 
 test('environment variables stand in for options that are not given', async () => {
   const run = async (environment: Record<string, string>, ...args: string[]): Promise<unknown> => {
     Object.assign(process.env, environment)
+
     let received: unknown
     const cli = createCli('serve', 'Serves.')
       .addOption(readEnvironment(new Option('--tls-key <file>')))
@@ -126,10 +135,13 @@ test('environment variables stand in for options that are not given', async () =
       .action((options) => {
         received = options
       })
+
     is(await runCli(cli, args), 0)
+
     for (const name of Object.keys(environment)) delete process.env[name]
     return received
   }
+
   equal(await run({ QUORATE_TLS_KEY: 'a', QUORATE_WAIT: '0.5', QUORATE_INSECURE: 'true' }), {
     tlsKey: 'a',
     wait: 500,

@@ -71,10 +71,12 @@ test('no message in the code that other services run names such a command', () =
   const packages = ['client/src', 'core/src', 'page/app', 'server/src', 'storage/src'].map(
     (each) => `packages/${each}/`,
   )
+
   const files = [...packages, ...['jobs', 'locks', 'store'].map((each) => `services/${each}/src/`)]
     .flatMap((place) => readdirSync(new URL(place, root), { recursive: true }).map((file) => place + file))
     .filter((file) => /\.tsx?$/.test(file) && !file.includes('.test'))
   ok(files.length > 100)
+
   // A constant would get the name before `serve` sets it.
   const constant = /^(export )?const (?:(?!=>).|\n(?= ))*cliName\(\)/m
   const faulty = files.filter((file) => {
@@ -89,11 +91,13 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   const deliver = () => new Promise<void>((resolve) => (finish = resolve))
   await using group = await DevGroup.open(defineService({ machine: v1, perform: { deliver } }), { log: null })
   const { replica } = group.node(1)
+
   for (const nodeid of [2, 3]) await replica.admin.drain({ nodeid })
   await replica.submit.send(null)
   await waitUntil(() => finish !== undefined)
   const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)
   finish?.()
+
   is(code, 130)
   match(text, /stays drained.*mail node resume 1/)
 })
@@ -103,7 +107,8 @@ test('a service backs itself up. Without a majority, its commands give only advi
   await group.createToken('ann', { role: 'operator', token: 'secret' })
   const connection = ['--url', group.url(1), '--token', 'secret']
   await group.node(1).replica.submit.count()
-  const [backup, restored] = [join(folder, 'backup'), join(folder, 'restored')]
+  const backup = join(folder, 'backup')
+  const restored = join(folder, 'restored')
   is((await mail(['backup', backup, ...connection])).code, 0)
   match((await mail(['restore', backup, restored])).text, '"mail token ls"')
   match((await mail(['replay', restored, '--json'])).text, '"sent":1')

@@ -21,6 +21,7 @@ const defineNewer = (migrate: () => object) =>
 
 async function open() {
   const group = await DevGroup.open(older, { log: null, limits: patientLimits })
+
   /** Returns the exit code and the output. */
   async function run(...args: string[]): Promise<string> {
     let output = ''
@@ -32,11 +33,13 @@ async function open() {
       problem() {},
       signal: new AbortController().signal,
     }
+
     const info: Partial<ServiceInfo> = { name: 'tally', group: 'dev', port: 1, prefixKinds: [] }
     const cli = createCli('tally', '')
     operatorCommands(cli, createShell(info as ServiceInfo, io as Io))
     return `${await runCli(cli, [...args, '--url', group.url(1)], { out: print, err: print })}: ${output}`
   }
+
   async function install(service: Service, ...nodeids: number[]): Promise<void> {
     for (const nodeid of nodeids) {
       await group.crash(nodeid)
@@ -45,19 +48,23 @@ async function open() {
     }
     await waitUntil(async () => (await run('status')).match(/^\d +ready/gm)?.length === 3)
   }
+
   return { run, install, [Symbol.asyncDispose]: () => group.close() }
 }
 
 test('during a hold, a node can return to its old build, and the release switches', async () => {
   await using stage = await open()
   const { run, install } = stage
+
   const newer = defineNewer(() => ({}))
   is(await run('upgrade', 'hold'), '0: The group stays at version 1 until "tally upgrade release".')
+
   await install(newer, 1, 2, 3)
   await install(older, 2)
   match(await run('status'), /VERSION\n1 .* 2\n2 .* 1\n3 .* 2\n\nThe group stays at version 1/)
   match(await run('upgrade', 'release'), /^0: The group runs version 1\. .* new build: 2\.$/)
   is(await run('upgrade', 'hold', '--json'), '0: {"machineVersion":1,"isHeld":true}')
+
   await install(newer, 2)
   is(await run('upgrade', 'release'), '0: The group runs version 2.')
   not.match(await run('status'), 'VERSION')
@@ -65,11 +72,13 @@ test('during a hold, a node can return to its old build, and the release switche
 
 test('the release fails if the migration does', async () => {
   await using stage = await open()
+
   await stage.run('upgrade', 'hold')
   const faulty = defineNewer(() => {
     throw new Error('a bug')
   })
   await stage.install(faulty, 1, 2, 3)
+
   match(await stage.run('upgrade', 'release'), /^1: The hold is released\. .*stays at version 1/)
 })
 

@@ -29,6 +29,7 @@ function protectAsPackage(path: string): void {
 for (const protect of [protectSettings, protectAsPackage]) {
   test(`${protect.name} closes the settings and their copies, and keeps the access of a chosen group`, () => {
     const other = write('default/quorate-other', 0o644)
+
     for (const mode of [0o644, 0o666, 0o602, 0o640, 0o600]) {
       const paths = ['', '~', '.dpkg-old'].map((ending) => write(`default/quorate${ending}`, mode))
       protect(`${paths[0]}`)
@@ -37,21 +38,26 @@ for (const protect of [protectSettings, protectAsPackage]) {
         is(readFileSync(path, 'utf8'), 'SECRET=1\n')
       }
     }
+
     is(readMode(other), 0o644)
   })
 }
 
 test('missing settings are created, so that a secret is private when it is added later', () => {
   const path = join(folder, 'new')
+
   equal(listWithCopies(path), [])
   equal(protectSettings(path), [])
+
   execFileSync('sh', ['-ec', `umask 0; echo SECRET=1 >>${path}; sed -i s/1/2/ ${path}`])
   is(readMode(path), 0o600)
 })
 
 test('a file is exposed only if all users can reach and open it', () => {
   const link = join(folder, 'link')
+
   symlinkSync('/etc/passwd', link)
+
   const paths = ['/etc/passwd', link, '/etc/shadow', write('closed/key', 0o644), join(folder, 'missing')]
   equal(paths.map(isExposed), [true, true, false, false, false])
 })
@@ -63,6 +69,7 @@ test('every documented command that redirects tokens or stored values into a fil
         /.*(token create|invite|kv export|backup -)[^`\n]* >.*/g,
       ) ?? [],
   )
+
   ok(commands.length > 0)
   equal(
     commands.filter((command) => !command.includes('umask 077')),

@@ -14,7 +14,9 @@ import { openMemoryStage } from './stage.ts'
 const test = suite('playground')
 const stop = new AbortController()
 let served: Promise<void>
-let [playgroundUrl, token, urls] = ['', '', [] as readonly string[]]
+let playgroundUrl = ''
+let token = ''
+let urls = [] as readonly string[]
 
 test.before(
   () =>
@@ -67,6 +69,7 @@ async function readUntil(isWanted: (state: PlaygroundState) => unknown): Promise
     const found = states.find(isWanted)
     if (found) return found
   }
+
   throw new Error('The stream has ended')
 }
 
@@ -94,11 +97,13 @@ test('an entry is delivered to all nodes in the same place, and committed later'
     let added: Promise<Response> | undefined
     const find = ({ nodes }: PlaygroundState) =>
       nodes.map(({ report }) => report?.entries.find(({ input }) => input === by))
+
     const state = await readUntil((state) => {
       added ??= fetch(`${urls[1]}/value`, json({ by }))
       wasDelivered ||= find(state).every((entry) => entry?.isCommitted === false)
       return find(state).every((entry) => entry?.isCommitted)
     })
+
     is(new Set(find(state).map((entry) => `${entry?.index} ${entry?.chain}`)).size, 1)
     is((await added)?.status, 200)
     ok(by < 50, 'no entry was ever seen before its commit')
@@ -107,10 +112,13 @@ test('an entry is delivered to all nodes in the same place, and committed later'
 
 test('the state survives a crash of all nodes, and a second disk cannot be wiped', async () => {
   const before = (await (await fetch(`${urls[0]}/value`)).json()) as { value: number }
+
   ok(before.value > 0)
+
   await act('wipe', 3)
   const second = await fetch(`${playgroundUrl}/playground/nodes/2/wipe?token=${token}`, json({}))
   is(second.status, 409)
+
   await act('crash', 1, 2)
   await readUntil(
     ({ nodes, agreement }) => agreement === null && nodes.every(({ report }) => report === null),
@@ -127,7 +135,9 @@ test('a node whose port is taken stays crashed, and starts once the port is free
   await once(other, 'listening')
   const { status } = await fetch(`${playgroundUrl}/playground/nodes/3/restart?token=${token}`, json({}))
   await once(other.close(), 'close')
+
   is(status, 500)
+
   await act('restart', 3)
   await readUntil(({ agreement }) => agreement)
 })

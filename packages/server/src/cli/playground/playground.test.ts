@@ -13,7 +13,9 @@ test('a node shows as wiped while it still closes, and as crashed if the wipe fa
     },
     wipe: () => Promise.reject(new Error('The disk is busy')),
   } as unknown as Stage
+
   const playground: Playground = new Playground(stage, [], new AbortController().signal)
+
   is(await playground.act('wipe', 3).catch(({ message }: Error) => message), 'The disk is busy')
   is(whileClosing, 'wiped')
   is(await readProcess(), 'crashed')

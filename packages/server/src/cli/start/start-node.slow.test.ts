@@ -35,17 +35,22 @@ test('a node keeps its data, can be closed twice, and leaves neither files nor l
   const storage = temporaryFolder('start-node')
   const countListeners = () => ['SIGTERM', 'SIGINT', 'SIGHUP'].map((name) => process.listenerCount(name))
   const before = countListeners()
+
   for (const ticket of [1, 2]) {
     await using node = await startNode(service, { ...options, storage })
+
     await using client = connect<typeof service>(node.urls, timeouts)
     assert.equal(await client.submit.take(), ticket)
+
     const socket = decodeURIComponent(new URL(`${node.urls[0]}`).pathname)
     assert.equal(statSync(socket).mode & 0o777, 0o600)
     assert.deepEqual(countListeners(), before)
+
     await Promise.all([node.close(), node.close(), node.closed])
     assert.equal(existsSync(dirname(socket)), false)
     assert.equal(readdirSync(`${storage}/dev-tickets.tickets`).includes('unsaved'), false)
   }
+
   // The same application then starts without `dev`.
   await (await openStorage({ path: storage })).close()
 })
@@ -56,29 +61,36 @@ test('the clients continue while the playground crashes and restarts each node',
   await using node = await startNode(service, { ...options, log })
   const [, page, token] = /Open (\S+)#(\S+)/.exec(printed) ?? []
   await using client = connect<typeof service>(node.urls, timeouts)
+
   for (const nodeid of [1, 2, 3]) {
     const act = (action: string) =>
       fetch(`${page}playground/nodes/${nodeid}/${action}?${token}`, { method: 'POST' })
+
     assert.equal((await act('crash')).status, 200)
     assert.equal(await client.submit.take(), nodeid)
     assert.equal((await act('restart')).status, 200)
   }
+
   assert.equal(await node.replica.read(({ last }) => last), 3)
 })
 
 test('a save is an ordinary restart, so the group keeps its id', async () => {
   const storage = temporaryFolder('start-node')
   const ids = new Set<unknown>()
+
   for (const _start of [1, 2]) {
     await using node = await startNode(service, { ...options, storage })
     ids.add(`${node.replica.status.groupId} ${node.replica.history.id}`)
   }
+
   assert.equal(ids.size, 1)
 })
 
 test('a setup that reads the state before the group has migrated it fails the start with advice', async () => {
   const storage = temporaryFolder('start-node')
+
   await (await startNode(service, { ...options, storage })).close()
+
   const { machine: previous } = service
   const machine = defineMachine({ ...previous.definition, version: 2, previous, migrate: (old) => old })
   const next = defineService({ machine, previous: service, setup: (node) => node.state.last })
@@ -95,8 +107,10 @@ test('the ports need a token', async () => {
     log: pino({}, { write: (line) => (printed += line) }),
   })
   const [, url, token] = /Node 1 listens on ([^"]+).*#token=(\S+)/s.exec(printed) ?? []
+
   const take = async (headers = {}) =>
     (await fetch(`${url}/commands/take`, { method: 'POST', headers })).status
+
   assert.deepEqual([await take(), await take({ authorization: `Bearer ${token}` })], [401, 200])
 })
 
@@ -110,6 +124,7 @@ test('the playground waits for its token, even if that takes longer than a deadl
     },
     wipe() {},
   }
+
   const stage = await openMemoryStage(service, { log: null, limits: { deadlineMs: 100 } }, disks)
   held = sleep(2_000)
   await stage.addToken('token').finally(stage.close)
@@ -117,7 +132,9 @@ test('the playground waits for its token, even if that takes longer than a deadl
 
 test('a port in use, or a string as dev, fails the start', async () => {
   const { port, other } = await occupyPort()
+
   await using _ = other
+
   await assert.rejects(startNode(service, { ...options, port }), /is already in use.*hot reload.*globalThis/)
   await assert.rejects(startNode(service, { ...options, dev: 'false' as never }), TypeError)
 })

@@ -46,6 +46,7 @@ for (const [load, others, padding, expected] of [
 ] as const) {
   test(load, async () => {
     let nowMs = 0
+
     mock.timers.enable({ apis: ['setTimeout'] })
     mock.method(performance, 'now', () => nowMs)
     const advance = async (ms: number): Promise<void> => {
@@ -54,6 +55,7 @@ for (const [load, others, padding, expected] of [
       mock.timers.tick(ms)
       await turn()
     }
+
     const node = createNode()
     const all = Array.from({ length: others + 1 }, () => openFed(node))
     await advance(50)
@@ -61,9 +63,11 @@ for (const [load, others, padding, expected] of [
       for (const { emit } of all) emit(text)
       await advance(1)
     }
+
     await advance(46)
     mock.reset()
     for (const { stream } of all) stream.destroy()
+
     equal(
       all.at(-1)?.received.map((text) => text.trim()),
       [':', ...expected],
@@ -74,7 +78,9 @@ for (const [load, others, padding, expected] of [
 test('a stream without events sends a comment at once, and with it the headers', () => {
   const stream = open(() => ({ next: () => '', close() {} }))
   const first = stream.read()
+
   stream.destroy()
+
   is(`${first}`, ':\n\n')
 })
 
@@ -92,9 +98,11 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
       close() {},
     }
   })
+
   stream.resume()
   await turn()
   mock.timers.tick(4_990)
+
   // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then
   // this test closes the stream.
   wake()

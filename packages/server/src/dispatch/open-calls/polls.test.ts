@@ -22,7 +22,9 @@ test('if the majority is lost while the answer to a command is delayed, the outc
       ({ outcome }: QuorateError) => outcome,
     ),
   )
+
   node.openCalls.fail(new QuorateError('NoQuorum', 'No majority', { outcome: 'unapplied' }))
+
   equal(await Promise.all(outcomes), ['unapplied', 'unknown'])
 })
 
@@ -32,14 +34,18 @@ test('an answer that is due while the majority is missing waits until the majori
     await once(signal, 'abort')
     return 'waiting'
   })
+
   await sleep(20)
   node.majority.isPresent = true
+
   equal(await response, 'waiting')
 })
 
 test('an answer that is due fails if the majority stays away', async () => {
   const node = createNode(false, 60)
+
   const response = holdPoll(node, peer, 'queries', 1, (signal) => once(signal, 'abort'))
+
   equal(await response.catch(({ code }) => code), 'NoQuorum')
 })
 
@@ -51,7 +57,9 @@ test('a delayed answer is not taken from the empty state of a replica that start
       await once(signal, 'abort')
       return act()
     })
+
     node.openCalls.end()
+
     equal(await response.catch(({ code }) => code), 'NoQuorum')
   }
 })

@@ -42,6 +42,7 @@ test('a function that runs again only after a change of the state fails if it re
   await using group = await DevGroup.open(service, { log: null, showsBugs: true, limits: patientLimits })
   await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
   const hold = { holdMs: 20_000 }
+
   const calls: (() => Promise<unknown>)[] = [
     () => client.watch.short().next(),
     () => client.watch.followed().next(),
@@ -49,6 +50,7 @@ test('a function that runs again only after a change of the state fails if it re
     () => client.query.isDone(undefined, hold),
     () => client.submit.enter(undefined, hold),
   ]
+
   for (const call of calls) {
     match(await call().then(String, ({ code, message }) => `${code} ${message}`), /^query-failed .*Date\.now/)
   }

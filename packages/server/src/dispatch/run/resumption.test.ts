@@ -65,6 +65,7 @@ let group: DevGroup<typeof machine>
 test.before(async () => {
   group = await DevGroup.open(service, { log: null, limits: patientLimits })
 })
+
 test.after(() => group.close())
 
 const calls = 20
@@ -85,9 +86,11 @@ test("the code after each wait of the framework counts for the node's turn", asy
   const counts: Record<string, number> = {
     stale: await countPerTurn(callWaits.read, '/queries/look', { stale: true }),
   }
+
   for (const [name, wait] of Object.entries(waits)) {
     counts[name] = await countPerTurn(wait, '/commands/run', { holdMs: 50_000 })
   }
+
   equal(
     Object.entries(counts).filter(([, count]) => count !== 1),
     [],
@@ -97,6 +100,7 @@ test("the code after each wait of the framework counts for the node's turn", asy
 /** Returns whether a call gets past a wait, if its client has gone after the step `first`. */
 async function continuesAlone(first: Code, wait: Code): Promise<boolean> {
   using socket = await RawSocket.open(group.url(1))
+
   code = async (call) => {
     await first(call)
     socket.webSocket.terminate()
@@ -104,6 +108,7 @@ async function continuesAlone(first: Code, wait: Code): Promise<boolean> {
     const [{ status }] = await Promise.allSettled([wait(call)])
     gate.emit('settled', status)
   }
+
   socket.sendFrame(1, '/commands/run')
   const [status] = await once(gate, 'settled')
   return status === 'fulfilled'

@@ -18,9 +18,11 @@ const service = defineService({
 test('the timeline names slow queries and watches', async () => {
   await using group = await DevGroup.open(service, { log: null, limits: patientLimits })
   await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
+
   await client.query.fast()
   await client.query.scan()
   for await (const _ of client.watch.follow()) break
+
   const events = [1, 2, 3].flatMap((nodeid) => group.node(nodeid).timeline.since(0))
   const slow = events.filter(({ facts }) => facts['notice'] === 'slow-query')
   equal(new Set(slow.map(({ facts }) => facts['name'])), new Set(['scan', 'follow']))

@@ -12,6 +12,7 @@ type Group = DevGroup<typeof notes.machine>
 interface Context {
   group: Group
   client: Connection<typeof notes>
+
   /** Submits through node 3, which no test disturbs. */
   submit: Group['nodes'][number]['replica']['submit']
 }
@@ -27,12 +28,14 @@ test.before.each(async (context) => {
     history: { entriesMax },
     optionsOf: () => ({ storage: undefined }),
   })
+
   const client = connect<typeof notes>(
     [1, 2, 3].map((nodeid) => group.url(nodeid)),
     { responseTimeoutMs: 60_000 },
   )
   Object.assign(context, { group, client, submit: group.node(3).replica.submit })
 })
+
 test.after.each(async ({ group, client }) => {
   await client.close()
   await group.close()
@@ -60,6 +63,7 @@ test('a watch yields the current rows and then their changes. Those that it has 
   await submit.put({ key: 'a', value: new Date(1) })
   const watch = client.watch.notes(undefined, { onStartOver: () => ok(false) })
   equal(await takeChanges(watch, 1), [{ key: 'a', after: new Date(1) }])
+
   await group.crash(1)
   for (const value of [1, 2]) await submit.put({ key: 'b', value })
   await submit.count()
@@ -76,7 +80,9 @@ test('a watch of a value yields only values that differ, also after it has resum
   submit,
 }) => {
   const watch = client.watch.keys('a')
+
   equal(await take(watch, 1), [[]])
+
   disconnect(group)
   for (const key of ['b', 'a1', 'a1', 'b', 'a2']) await submit.put({ key, value: Math.random() })
   equal(await take(watch, 1), [['a1', 'a2']])
@@ -94,6 +100,7 @@ test('if no node has the missed entries, the watch says so, and yields the misse
   disconnect(group)
   await submit.remove('b')
   for (let left = entriesMax; left > 0; left--) await submit.count()
+
   equal(
     [await takeChanges(watch, 1), restarts],
     [
@@ -108,12 +115,14 @@ test('if no node has the missed entries, the watch says so, and yields the misse
 
 test('events pass over a node with a shorter history', async ({ group, client, submit }) => {
   const events = client.events()
+
   await events.start()
   disconnect(group)
   await submit.put({ key: 'a', value: 2 })
   Object.defineProperty(group.node(2).replica, 'history', {
     value: { id: group.node(3).replica.history.id, first: 1e6, last: 1e6 },
   })
+
   equal(await take(events, 1), [{ put: 'a' }])
 })
 
@@ -131,6 +140,7 @@ test('a position means nothing in another group, even if that has an entry with 
   for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
     await group.node(1).replica.submit.put({ key: 'new', value })
   }
+
   equal(
     [await takeChanges(watch, 1), restarts],
     [
@@ -145,10 +155,12 @@ test('a position means nothing in another group, even if that has an entry with 
 
 test('events resume without a gap, or else the iteration fails', async ({ group, client, submit }) => {
   const events = client.events()
+
   await events.start()
   disconnect(group)
   for (const key of ['a', 'b']) await submit.put({ key, value: 1 })
   equal(await take(events, 2), [{ put: 'a' }, { put: 'b' }])
+
   disconnect(group)
   for (let left = 2 * entriesMax; left > 0; left--) await submit.count()
   is(await events.next().catch(({ code }) => code), 'too-old')
@@ -159,7 +171,9 @@ test('a watch whose function throws ends with an error, and the node continues',
   submit,
 }) => {
   const watch = client.watch.fragile()
+
   equal(await take(watch, 1), [0])
+
   await submit.put({ key: 'poison', value: 1 })
   const error = await watch.next().catch((error) => error)
   ok(error instanceof ServiceError)
@@ -179,6 +193,7 @@ test('a large table arrives in parts', async ({ client, submit }) => {
     Array.from({ length: 300 }, (_, at) => submit.put({ key: `${1000 + at}`, value: 'x'.repeat(1000) })),
   )
   const changes = await takeChanges(client.watch.notes(), 1)
+
   equal(
     changes.map(({ key }) => Number(key) - 1000),
     [...Array(300).keys()],
@@ -188,9 +203,11 @@ test('a large table arrives in parts', async ({ client, submit }) => {
 test('a signal ends a watch', async ({ client }) => {
   const stop = new AbortController()
   const watch = client.watch.keys('', { signal: stop.signal })
+
   await take(watch, 1)
   const waiting = watch.next()
   stop.abort('enough')
+
   is(await waiting.catch((reason) => reason), 'enough')
 })
 

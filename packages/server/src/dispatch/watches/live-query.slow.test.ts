@@ -50,6 +50,7 @@ const machine = defineMachine({
 
 /** The inputs with which a function of the service has run. */
 const evaluated: string[] = []
+
 function note(input: string): string {
   evaluated.push(input)
   return input
@@ -143,10 +144,12 @@ test.before(async (context) => {
     insecure: false,
     history: { entriesMax },
   }
+
   context.group = await DevGroup.open(service, options)
   await context.group.createToken('app', { role: 'client', token: 'app' })
   context.submit = context.group.node(1).replica.submit
 })
+
 test.after(({ group }) => group.close())
 
 const open = (group: Group, token: string | (() => string) = 'app') =>
@@ -164,9 +167,12 @@ test('a watch gets the rows of its prefix or range, and then only their changes'
   submit,
 }) => {
   await using client = open(group)
+
   await submit.set({ 'r/1': row('a'), 'r/2': row('b'), 'r/30': row('c'), 'r/4': row('d') })
-  const [prefix, range] = [client.watch.prefix('r/3'), client.watch.range()]
+  const prefix = client.watch.prefix('r/3')
+  const range = client.watch.range()
   equal([show(await read(prefix)), show(await read(range))], ['r/30=c', 'r/2=b r/30=c'])
+
   await submit.set({ 'r/1': null, 'r/2': row('b'), 'r/4': row('e') })
   await submit.set({ 'r/2': null, 'r/30': null, 'r/31': row('f'), 'r/5': row('g') })
   equal([show(await read(prefix)), show(await read(range))], ['r/30=- r/31=f', 'r/2=- r/30=- r/31=f'])
@@ -174,30 +180,37 @@ test('a watch gets the rows of its prefix or range, and then only their changes'
 
 test('a row that moves in an index leaves one watch, and enters another', async ({ group, submit }) => {
   await using client = open(group)
+
   await submit.set({ seat: row('a', 'ann') })
-  const [ann, bob] = [client.watch.owned('ann'), client.watch.owned('bob')]
+  const ann = client.watch.owned('ann')
+  const bob = client.watch.owned('bob')
   equal([await read(ann), await read(bob)], [[{ key: 'seat', after: { text: 'a' } }], []])
+
   await submit.set({ seat: row('b', 'bob') })
   equal([show(await read(ann)), show(await read(bob))], ['seat=-', 'seat=b'])
 })
 
 test('a watch starts over if the state changes its selection', async ({ group, submit }) => {
   await using client = open(group)
+
   await submit.set({ 'c/1': row('a'), 'c/2': row('b') })
   await submit.choose('c/1')
   let restarts = 0
   const watch = client.watch.chosen(undefined, { onStartOver: () => restarts++ })
   is(show(await read(watch)), 'c/1=a')
+
   await submit.choose('c/2')
   equal([show(await read(watch)), restarts], ['c/1=- c/2=b', 1])
 })
 
 test('rows with a limit cannot be watched', async ({ group }) => {
   await using client = open(group)
+
   const error = await client.watch
     .limited()
     .next()
     .catch((error) => error)
+
   is(error.code, 'query-failed')
   match(error.message, 'Remove the limit')
 })
@@ -207,10 +220,13 @@ test('a watch cannot switch between rows and a value, but between rows and none'
   submit,
 }) => {
   await using client = open(group)
+
   await submit.set({ 's/1': row('a') })
-  const [sometimes, orNone] = [client.watch.sometimes(), client.watch.orNone()]
+  const sometimes = client.watch.sometimes()
+  const orNone = client.watch.orNone()
   await Promise.all([read(sometimes), read(orNone)])
   await submit.choose('nothing')
+
   match((await sometimes.next().catch((error) => error)).message, "range({ below: '' })")
   is(show(await read(orNone)), 's/1=-')
 })
@@ -221,12 +237,14 @@ test('a function that reads node.state instead of its argument misses no change'
 }) => {
   await using client = open(group)
   const rows = client.live.ofNode('n/')
+
   rows.subscribe(() => {})
   await client.sync()
   const found = client.query.ofNode('n/1', { holdMs: 50_000 })
   await waitUntil(() => evaluated.includes('n/1'))
   await submit.set({ 'n/1': row('a') })
   await waitUntil(() => rows.getSnapshot().value?.has('n/1') === true, 'the watch has the row')
+
   is(await found, true)
 })
 
@@ -239,6 +257,7 @@ async function resume(group: Group, name: string, token: string, position?: stri
     text += Buffer.from(part)
     if (text.includes('event: position')) break
   }
+
   const events = [...text.matchAll(/event: (change|value|start-over)\ndata: (?:.*"(\w+)"\}*)?/g)]
   return { events: events.map(([, name, last]) => last ?? name), position: /id: (\S+)/.exec(text)?.[1] }
 }
@@ -253,6 +272,7 @@ test('a watch that resumes for a caller with other claims shows the data of thes
     ['orgRows', ['start-over', 'new']],
   ] as const) {
     const { events, position } = await resume(group, name, 'acme')
+
     equal(events, ['old'])
     equal((await resume(group, name, 'acme', position)).events, [])
     equal((await resume(group, name, 'beta', position)).events, expected)
@@ -261,12 +281,15 @@ test('a watch that resumes for a caller with other claims shows the data of thes
 
 test('show reshapes rows, and hides all changes that the caller cannot see', async ({ group, submit }) => {
   await using client = open(group, 'ann')
+
   await submit.set({ 'shown/1': row('a', 'ann'), 'shown/2': row('b', 'bob'), 'shown/3': row('c', 'bob') })
   const watch = client.watch.shown()
   is(show(await read(watch)), 'shown/1=A')
+
   await submit.set({ 'shown/1': row('A', 'ann'), 'shown/2': row('d', 'bob'), 'shown/3': null })
   await submit.set({ 'shown/2': row('d', 'ann') })
   is(show(await read(watch)), 'shown/2=D')
+
   await submit.set({ 'shown/1': row('A', 'bob'), 'shown/2': null })
   is(show(await read(watch)), 'shown/1=- shown/2=-')
 })
@@ -275,17 +298,21 @@ test('shown rows resume for the same caller, and start over for another', async 
   await submit.set({ 'shown/4': row('a', 'acme'), 'shown/5': row('b', 'beta') })
   const { position } = await resume(group, 'shown', 'acme')
   await submit.set({ 'shown/6': row('c', 'acme') })
+
   equal((await resume(group, 'shown', 'acme', position)).events, ['C'])
   equal((await resume(group, 'shown', 'beta', position)).events, ['start-over', 'B'])
 })
 
 test('show may read other rows, but only if they change together with its own', async ({ group, submit }) => {
   await using client = open(group)
+
   await submit.set({ 'joined/1': row('1'), 'details/joined/1': row('a') })
   const watch = client.watch.joined()
   is(show(await read(watch)), 'joined/1=a')
+
   await submit.set({ 'joined/1': row('2'), 'details/joined/1': row('b') })
   is(show(await read(watch)), 'joined/1=b')
+
   await submit.set({ 'details/joined/1': row('c') })
   match((await watch.next().catch((error) => error)).message, 'change the row, too')
 })
@@ -295,7 +322,9 @@ test('an entry wakes only the watches and the blocking commands that it concerns
   submit,
 }) => {
   await using client = open(group)
-  const [quiet, busy] = [client.watch.prefix('quiet/'), client.watch.prefix('busy/')]
+  const quiet = client.watch.prefix('quiet/')
+  const busy = client.watch.prefix('busy/')
+
   await Promise.all([read(quiet), read(busy)])
   const taken = client.submit.take('task', { holdMs: 50_000 })
   await waitUntil(() => evaluated.includes('task'))
@@ -303,7 +332,9 @@ test('an entry wakes only the watches and the blocking commands that it concerns
   await submit.choose('anything')
   await submit.set({ 'busy/1': row('a') })
   await read(busy)
+
   equal(evaluated, ['busy/'])
+
   await submit.set({ task: row('') })
   await taken
 })
@@ -330,17 +361,21 @@ test('a slow reader gets a consistent first list, even if that takes longer than
   let round = 0
   const isComplete = (): boolean => text.includes('event: position')
   const roundBytes = 80_000
+
   for (; ; round++) {
     await waitUntil(() => isComplete() || text.length >= streamWindowBytes + round * roundBytes)
     if (isComplete()) break
+
     await submit.set({
       [`slow/1${round}`]: null,
       [`slow/4${round}`]: row(`${round}`),
       [`slow/0${round}`]: row(''),
     })
+
     for (let left = entriesMax / 8; left > 0; left--) await submit.choose(`${left}`)
     socket.webSocket.send(JSON.stringify(['read', 1, roundBytes]))
   }
+
   const [list = '', index] = text.split(/id: \w+\.\d+\.(\d+)/)
   const rows = new Map()
   for (const [, data] of list.matchAll(/^data: (.*)/gm)) {
@@ -348,6 +383,7 @@ test('a slow reader gets a consistent first list, even if that takes longer than
     if (after === undefined) rows.delete(key)
     else rows.set(key, after)
   }
+
   ok(round > 8 && !list.includes('start-over'))
   equal(rows, new Map(group.node(1).replica.history.at(Number(index))?.flags.prefix('slow/')))
 })
@@ -358,6 +394,7 @@ test('no stalled stream or waiting call keeps an old state alive', async ({ grou
   using socket = await RawSocket.open(group.url(1))
   const stall = (path: string, body?: string) =>
     socket.begin(path, { token: 'app', body: JSON.stringify(body) })
+
   await Promise.all([stall('/events'), stall('/watches/prefix', 'pinned/')])
   await fill(submit, 'pinned/', 'old')
   await stall('/watches/prefix', 'pinned/')
@@ -369,7 +406,9 @@ test('no stalled stream or waiting call keeps an old state alive', async ({ grou
   for (let left = 2 * entriesMax; left > 0; left--) await submit.choose(`${left}`)
   await turn()
   collectGarbage()
+
   is(oldRows.filter((each) => each.deref()).length, 0)
+
   await submit.set({ never: row(''), 'never either': row('') })
   await Promise.all(waiting)
 })

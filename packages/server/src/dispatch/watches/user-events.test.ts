@@ -38,7 +38,9 @@ async function replay(url: string, token: string, position: string): Promise<(st
     const { status, body } = await fetch(`${url}/events`, { method, headers })
     return { status, body: Readable.from(body ?? [], { objectMode: false }) }
   }
+
   const ways = [overHttp('GET'), overHttp('POST'), socket.begin('/events', { token, options: { position } })]
+
   return await Promise.all(
     ways.map(async (way) => {
       const { status, body } = await way
@@ -47,6 +49,7 @@ async function replay(url: string, token: string, position: string): Promise<(st
         text += part
         if (text.includes('"end"')) break
       }
+
       return status === 200
         ? Array.from(text.matchAll(/^data: "(.*)"/gm), ([, event]) => event).join(' ')
         : status
@@ -63,7 +66,9 @@ test('a user gets only the events that userEvents selects, and none without it',
     const token = await group.createToken('worker', { role: 'client' })
     const { replica, waits } = group.node(1).service
     const position = `${waits.epoch}.${replica.history.last}`
+
     for (const events of [['user:bob'], ['user:ann', 'truthy'], ['end']]) await replica.submit.emit(events)
+
     for (const found of await replay(group.url(1), 'ann', position)) equal(found, expected)
     for (const found of await replay(group.url(1), token, position)) is(found, 'user:bob user:ann truthy end')
   }
@@ -71,6 +76,7 @@ test('a user gets only the events that userEvents selects, and none without it',
 
 test('userEvents needs a role that users have, and each version needs its own', () => {
   throws(() => defineService({ machine, userEvents: () => true }), /needs events/)
+
   const next = defineMachine({
     name: 'news',
     version: 2,
@@ -78,8 +84,10 @@ test('userEvents needs a role that users have, and each version needs its own', 
     initial: () => ({}),
     reducers: {},
   })
+
   const inherited = { ...selective.definition, machine: next, previous: selective }
   throws(() => defineService(inherited), /no version inherits/)
+
   defineService({ ...inherited, userEvents: () => false })
 })
 

@@ -17,6 +17,7 @@ function call(...args: string[]) {
 
 test('quorate-simulate plays seeds until one fails, and prints the option that plays the failed seed again', () => {
   const { status, stdout } = call(file('late-failure.test-support.ts'), '--from', '19', '--jobs', '1')
+
   is(status, 1)
   match(stdout, /^Commands +[1-9]/)
   match(stdout, /Seed 21 fails\. To play it again: --seed 21\nyour invariant: a seed above 20\n/)
@@ -34,7 +35,9 @@ test('--seed plays one seed', () => {
 
 test('a command must succeed in one of the seeds, and not in each', () => {
   const play = (seeds: string) => call(file('late-success.test-support.ts'), '--seeds', seeds, '--jobs', '1')
+
   is(play('3').status, 0)
+
   const { status, stdout } = play('1')
   is(status, 1)
   match(stdout, "These commands have never succeeded: 'pass'")
@@ -47,6 +50,7 @@ test('--verbose prints how often each kind of event occurred', () => {
 
 test('a file without a simulation is refused with one message', () => {
   const { status, stdout, stderr } = call(file('run.ts'), '--jobs', '2')
+
   is(status, 2)
   is(stdout, '')
   // On a slow host, lines of progress come first.
@@ -61,6 +65,7 @@ test('if a worker process exits, the program ends, and the other workers play no
     '--jobs',
     '2',
   )
+
   is(status, 1)
   match(stderr, 'A simulation worker exited with code 3.')
 })

@@ -40,6 +40,7 @@ const upgraded = defineMachine({
 test('reducers, continuations and the model get the caller', () => {
   const results = new Set<string>()
   const callers = new Set<unknown>()
+
   const { commands } = simulate(guarded, {
     ...small,
     seeds: 3,
@@ -57,7 +58,9 @@ test('reducers, continuations and the model get the caller', () => {
       },
     },
   })
+
   equal([[...results], [...callers]], [[ann.name], [ann]])
+
   const { submitted = 0, succeeded = 0 } = commands['add'] ?? {}
   ok(succeeded > 0 && succeeded <= submitted)
 })
@@ -65,6 +68,7 @@ test('reducers, continuations and the model get the caller', () => {
 test('a command that never succeeds fails the simulation, unless it is expected', () => {
   const play = (neverSucceeds: readonly string[]) =>
     simulate(guarded, { ...small, neverSucceeds, client: ({ submit }) => submit('add', 1) })
+
   throws(() => play([]), /never succeeded: 'add'/)
   is(play(['add']).commands['add']?.succeeded, 0)
   throws(() => play('add' as never), /neverSucceeds must be an array/)

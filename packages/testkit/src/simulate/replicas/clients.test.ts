@@ -81,20 +81,25 @@ test('each entry at which timers fire is reported once', () => {
     timers: { ring: () => {} },
     reducers: { add: (_, by: number, { schedule }) => schedule('alarm', { afterMs: by }, 'ring') },
   }) as Machine
+
   const reported: number[] = []
   const state = new ObservedState(alarm, ({ index, hasFiredTimers }) => {
     if (hasFiredTimers) reported.push(index)
   })
   const tick = (timeMs: number): EntryBody => ({ type: 'tick', timeMs })
+
   for (const [place, body] of [view, commands(1), tick(1000), tick(1001), tick(1002)].entries()) {
     state.apply(place + 1, body, other)
   }
+
   assert.equal(reported, [4])
 })
 
 test("`apply` returns outcomes only for the replica's own commands", () => {
   const state = new ObservedState(machine, () => {})
+
   state.apply(1, view, origin)
+
   assert.equal(state.apply(2, commands(1), other).outcomes, [])
   assert.equal(
     state.apply(3, commands(3), origin).outcomes.map(({ number }) => number),

@@ -27,7 +27,9 @@ test('tuning changes the limits of one replica, and the others keep theirs', () 
   const { group, replicas } = scene(1)
   const [tuned, other] = replicas
   const before = replicas.map(boundsOf)
+
   for (let attempt = 0; attempt < 10; attempt++) tune(group, tuned, new Random(attempt))
+
   assert.not.equal(boundsOf(tuned), before[0])
   assert.equal(boundsOf(other), before[1])
   assert.is(group.census.statistics.of('replica tuned'), 10)
@@ -37,10 +39,12 @@ test('`tune` changes every limit and timeout that the protocol uses and `replica
   const { group, replicas } = scene(1)
   const [tuned] = replicas
   const seen = new Map(Object.entries(boundsOf(tuned)).map(([name, value]) => [name, new Set([value])]))
+
   for (let attempt = 0; attempt < attempts; attempt++) {
     tune(group, tuned, new Random(attempt))
     for (const [name, value] of Object.entries(boundsOf(tuned))) seen.get(name)?.add(value)
   }
+
   const constant = [...seen].filter(([, values]) => values.size === 1).map(([name]) => name)
   const fixed = ['chunkBytesMax', 'chunksInFlightMax']
   const unusedByProtocol = [
@@ -50,6 +54,7 @@ test('`tune` changes every limit and timeout that the protocol uses and `replica
     'stateBytesMax',
     'noQuorumMs',
   ]
+
   assert.equal(constant, [...fixed, ...unusedByProtocol])
 })
 
@@ -57,8 +62,10 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
   for (let seed = 0; seed < attempts; seed++) {
     const { group, replicas } = scene(seed)
     const [tuned] = replicas
+
     for (let attempt = 0; attempt < 10; attempt++) {
       tune(group, tuned, new Random(seed + attempt))
+
       const { uncommittedEntriesMax } = group.setting.limits
       assert.ok(tuned.state.limits.uncommittedEntriesMax <= uncommittedEntriesMax)
       assert.ok(tuned.state.limits.backlogEntriesMax >= replicaCount(group.setting) * uncommittedEntriesMax)
@@ -71,17 +78,21 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
 
 test('a replica is not tuned before it has received its first event', () => {
   const { group } = scene(1)
+
   tune(group, undefined, new Random(1))
   tune(group, Replica.start(createIdleContext(3), group), new Random(1))
+
   assert.is(group.census.statistics.of('replica tuned'), 0)
 })
 
 test('each process draws its own chunk sizes', () => {
   const { setting } = scene(1).group
+
   const drawn = Array.from(
     { length: attempts },
     (_, seed) => drawInitialBounds(setting, new Random(seed)).limits,
   )
+
   assert.is.not(new Set(drawn.map(({ chunkBytesMax }) => chunkBytesMax)).size, 1)
   assert.is.not(new Set(drawn.map(({ chunksInFlightMax }) => chunksInFlightMax)).size, 1)
 })

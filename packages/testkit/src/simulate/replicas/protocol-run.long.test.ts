@@ -37,12 +37,16 @@ const rare: readonly ReplicaEventKind[] = [
 test(`${seeds} seeds reach every kind of event`, () => {
   const events = new Statistics<ReplicaEventKind>(replicaEventKinds)
   let tunedRuns = 0
+
   for (let seed = 1; seed <= seeds; seed++) {
     const played = playProtocol({ seed, steps })
+
     assert.is(played.violation, undefined, `npm run simulate -- --seed ${seed} --steps ${steps} --trace`)
+
     events.add(played.events)
     if (played.events.of('replica tuned') > 0) tunedRuns += 1
   }
+
   const untried = events.listMissing().filter((kind) => !unreachable.includes(kind) && !rare.includes(kind))
   assert.equal(untried, [])
   assert.ok(tunedRuns > seeds / 3, `only ${tunedRuns} runs tuned a replica's limits or timeouts`)
@@ -51,10 +55,12 @@ test(`${seeds} seeds reach every kind of event`, () => {
 test('a seeded fault is noticed, and the run that shows it is shrunk', async () => {
   const { Loop } = await importFaulty('commit-on-own-delivery', 'replica/loop/loop.ts')
   const options = { nodes: 3, steps: 1500, Loop }
+
   const seed = Array.from({ length: 50 }, (_, place) => place + 1).find(
     (each) => playProtocol({ ...options, seed: each }).violation !== undefined,
   )
   assert.is.not(seed, undefined)
+
   const failing = { ...options, seed: seed as number }
   const { invariant } = playProtocol(failing)
   const { plan, isMinimal } = shrinkProtocol(failing, 100)

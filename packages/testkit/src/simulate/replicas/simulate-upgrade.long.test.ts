@@ -90,6 +90,7 @@ test('without migrate, one client serves both versions', () => {
     previous: v1,
     reducers: { double: (state) => (state.value *= 2), add: v1.definition.reducers.add },
   })
+
   const { events } = simulate(v2, {
     seeds: 4,
     client({ submit, random, waiting }) {
@@ -98,6 +99,7 @@ test('without migrate, one client serves both versions', () => {
       else submit('add', 1)
     },
   })
+
   assert.ok((events['version raised by an entry'] ?? 0) >= 2)
   assert.ok((events['rejected for its version'] ?? 0) > 0)
 })

@@ -81,6 +81,7 @@ function failureOf(run: () => unknown): SimulationFailure {
 
 test('a correct machine passes, and its operations are linearizable', () => {
   const result = simulate(counter, { seed: 1, seeds: 6, steps: 800, client, model: counterModel })
+
   assert.is(result.seeds, 6)
   assert.ok(result.steps > 6 * 800)
   assert.ok((result.events['epoch adopted'] ?? 0) > 6)
@@ -90,7 +91,9 @@ test('a correct machine passes, and its operations are linearizable', () => {
 
 test('a machine that does not follow its model fails', () => {
   const model = { ...counterModel, initial: 1 }
+
   const { violation } = failureOf(() => simulate(counter, { seeds: 10, steps: 400, nodes: 3, client, model }))
+
   assert.match(violation, /^I6: the model does not allow the history/)
 })
 
@@ -101,7 +104,9 @@ for (const seed of [3, 9]) {
   test(`a run with seed ${seed} fails if the model refuses every read`, () => {
     const step: SimulatedModel['step'] = (value, input, output) =>
       'read' in input ? { ok: false, state: value } : counterModel.step(value, input, output)
+
     const run = () => simulate(counter, { seed, client: readsAndAdds(0), model: { ...counterModel, step } })
+
     assert.match(
       failureOf(run).violation,
       /in which this result is impossible:\n +✗ client \d: { read: 'value' } → \d+/,
@@ -126,7 +131,9 @@ test('a machine that reads the clock fails, and the error says so', () => {
       },
     },
   })
+
   const run = () => simulate(clock, { seeds: 3, steps: 400, nodes: 3, client })
+
   assert.match(failureOf(run).violation, /^machine: 'add' failed at entry .*Date\.now in a reducer/)
 })
 
@@ -143,7 +150,9 @@ test("a violation of the caller's invariant is shrunk to a plan that fails again
     client,
     invariant: (replicas) => (replicas.some(({ state }) => state.value > 40) ? 'more than 40' : undefined),
   }
+
   const { seed, plan, violation, message } = failureOf(() => simulate(counter, options))
+
   assert.is(violation, 'your invariant: more than 40')
   assert.match(message, `seed: ${seed}`)
   assert.ok(plan.steps.length < 600)
@@ -239,6 +248,7 @@ test('a client continues with the results of its commands and reads, and with re
       },
     },
   })
+
   const seen = new Set<string>()
   simulate(tickets, {
     seeds: 2,
@@ -257,6 +267,7 @@ test('a client continues with the results of its commands and reads, and with re
       })
     },
   })
+
   assert.equal([...seen].sort(), ['open: false', 'used'])
 })
 

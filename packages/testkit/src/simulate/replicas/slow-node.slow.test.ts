@@ -36,6 +36,7 @@ for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slo
     run.changeView()
     run.pass(30_000)
     ok(run.replica(options.slow).state.active)
+
     run.group.world.injectFault('crash', options.slow)
     assertFewStalls(run)
     ok(run.replica(options.slow).state.active)
@@ -51,11 +52,13 @@ for (const slow of [1, 3]) {
       run.stalledMs = 0
       run.group.builds.upgradeNext([nodeid])
     }
+
     assertFewStalls(run)
     for (const { loop } of run.group.replicas.values()) is(loop.replicated.versions.machine, 2)
   })
 
   const limits = { uncommittedEntriesMax: 2, backlogEntriesMax: 6 }
+
   testSlow('a backlog overflows again and again', { slow, limits, delayMs: [1000, 5000] }, (run) => {
     assertFewStalls(run)
     ok(run.group.census.statistics.of('epoch left until the disk has caught up') >= 5)
@@ -79,12 +82,14 @@ for (const slow of [1, 3, 4]) {
 
 for (const policy of ['majority', 'votequorum'] as const) {
   const options = { slow: 1, nodes: 2, policy, delayMs: [10_000, 10_000] } as const
+
   testSlow(
     `with ${policy}, a group commits if it needs a disk that is slower than any timeout`,
     options,
     (run) => {
       run.changeView()
       run.pass(diskRunMs)
+
       const { active, sawCommit, epoch } = run.replica(2).state
       ok(active)
       equal(sawCommit, epoch.ballot)

@@ -69,6 +69,7 @@ export class SlowNodeRun {
       limits: { ...defaultReplicaLimits, ...limits },
       timeouts: defaultReplicaTimeouts,
     }
+
     this.#options = options
     this.group = new Group(machine, setting, (group) => new TestWorkload(group, seed), options.Loop)
     const world = new World({
@@ -77,6 +78,7 @@ export class SlowNodeRun {
       faults: { weights: { ...denseFaults.weights, wallJump: 0 }, diskLossOneIn: 0, ghostOneIn: 0 },
       start: (place) => this.#start(place),
     })
+
     this.group.world = world
     for (const nodeid of this.group.replicas.keys()) world.slowDown(nodeid, 'disk', healthySyncMs)
     this.pass(5000)
@@ -126,6 +128,7 @@ export class SlowNodeRun {
       replica.submit('write', [{ input: null }], () => this.#openMs.shift())
       place.clock.setTimer(writeIntervalMs, write)
     }
+
     place.clock.setTimer(writeIntervalMs, write)
     return replica
   }

@@ -44,6 +44,7 @@ class Scene {
   #change(changed: Member, members: Member[], ringChanging: boolean): void {
     const hasJoined = members.includes(changed)
     const reason = ringChanging ? 'node-lost' : 'left'
+
     this.channel.groupChanged({
       members,
       joined: hasJoined ? [changed] : [],
@@ -74,8 +75,10 @@ function describe(event: TransportEvent): string {
 
 test('the first view waits for the ring, and comes without an `up` event', () => {
   const scene = new Scene()
+
   scene.processChanged(one, [one, two])
   assert.equal(scene.takeAll(), [])
+
   scene.channel.ringChanged(ringOf(4, 1, 2))
   assert.equal(scene.takeAll(), ['membership: nodes 1 2, ring 4, quorate null'])
   assert.ok(scene.channel.isUp)
@@ -83,11 +86,13 @@ test('the first view waits for the ring, and comes without an `up` event', () =>
 
 test("a quorum report on a later ring is part of that ring's view", () => {
   const scene = new Scene()
+
   scene.join(ringOf(4, 1, 2))
   scene.events.length = 0
   const next = ringOf(8, 1, 2)
   scene.channel.quorumReported(next)
   assert.equal(scene.takeAll(), [])
+
   scene.channel.ringChanged(next)
   assert.equal(scene.takeAll(), ['ring: nodes 1 2, ring 8, quorate true'])
 })
@@ -95,61 +100,74 @@ test("a quorum report on a later ring is part of that ring's view", () => {
 test('a quorum report on the current ring is delivered once', () => {
   const scene = new Scene()
   const ring = ringOf(4, 1, 2)
+
   scene.join(ring)
   scene.takeAll()
   scene.channel.quorumReported(ring)
   scene.channel.quorumReported(ring)
+
   assert.equal(scene.takeAll(), ['quorum: ring 4, quorate true'])
 })
 
 test('quorum is unknown while the ring changes, but not when a single process leaves', () => {
   const scene = new Scene()
   const ring = ringOf(4, 1, 2)
+
   scene.join(ring)
   scene.channel.quorumReported(ring)
   scene.takeAll()
   scene.processChanged(two, [one])
   assert.equal(scene.takeAll(), ['membership: nodes 1, ring 4, quorate true'])
+
   scene.nodeChanged(three, [one, three])
   assert.equal(scene.takeAll(), ['membership: nodes 1 3, ring 4, quorate null'])
 })
 
 test('a member whose node is not in the new ring is left out until it joins again', () => {
   const scene = new Scene()
+
   scene.join(ringOf(4, 1, 2))
   scene.takeAll()
   scene.nodeChanged(three, [one, two, three])
   scene.channel.ringChanged(ringOf(8, 1, 2))
   scene.processChanged(two, [one, three])
   scene.processChanged(three, [one, three])
+
   const expected = [
     'membership: nodes 1 2 3, ring 4, quorate null',
     'ring: nodes 1 2, ring 8, quorate null',
     'membership: nodes 1, ring 8, quorate null',
   ]
+
   assert.equal(scene.takeAll(), [...expected, 'membership: nodes 1 3, ring 8, quorate null'])
 })
 
 test('when the daemon dies, the process reads none, some or all of the waiting events, and then `down`', () => {
   const readBeforeDown = new Set<number>()
+
   for (let seed = 0; seed < 60; seed++) {
     const scene = new Scene(seed)
+
     scene.join(ringOf(4, 1, 2))
     scene.takeAll()
     for (let count = 0; count < 3; count++) scene.processChanged(three, [one, two, three])
     scene.channel.daemonDied()
     assert.ok(scene.channel.isOrphaned)
+
     const events = scene.takeAll()
     assert.is(events.at(-1), 'down')
+
     readBeforeDown.add(events.length - 1)
     assert.not(scene.channel.isUp)
   }
+
   assert.equal([...readBeforeDown].sort(), [0, 1, 2, 3])
 })
 
 test('events of the next daemon come only after `down`', () => {
   for (let seed = 0; seed < 20; seed++) {
     const scene = new Scene(seed)
+
     scene.join(ringOf(4, 1, 2))
     scene.takeAll()
     scene.channel.daemonDied()
@@ -157,6 +175,7 @@ test('events of the next daemon come only after `down`', () => {
     scene.channel.quorumReported(next)
     scene.processChanged(one, [one])
     scene.channel.ringChanged(next)
+
     const events = scene.takeAll()
     assert.equal(events.slice(0, 2), ['down', 'up'])
     // The new daemon's quorum report arrives, either with the view or after it.
@@ -170,10 +189,12 @@ test('events of the next daemon come only after `down`', () => {
 test('if the daemon dies twice before the process reads, the process notices both deaths', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const scene = new Scene(seed)
+
     scene.join(ringOf(4, 1, 2))
     scene.channel.daemonDied()
     scene.channel.daemonDied()
     scene.takeAll()
+
     assert.not(scene.channel.isOrphaned, `seed ${seed}`)
   }
 })

@@ -22,6 +22,7 @@ function diskWith(
     const done = (error?: Error) => outcomes.push(error === undefined ? `${number}` : `${number} failed`)
     disk.write({ record: { commit: number } as StorageRecord }, done)
   }
+
   return { disk, environment, outcomes }
 }
 
@@ -31,44 +32,55 @@ function callBack(written: ReturnType<Disk['complete']>): void {
 
 test('writes complete in order, and the next process finds them', () => {
   const { disk, outcomes } = diskWith(3)
+
   callBack(disk.complete(2))
+
   assert.equal(outcomes, ['1', '2'])
   assert.is(disk.open()?.record.commit, 2)
 })
 
 test('after a crash, the disk has all completed writes, and sometimes also pending ones', () => {
   const found = new Set<number | undefined>()
+
   for (let seed = 0; seed < 50; seed++) {
     const { disk } = diskWith(3, seed)
+
     callBack(disk.complete(1))
     disk.crash()
     found.add(disk.open()?.record.commit)
+
     assert.ok(disk.isIdle)
   }
+
   assert.equal([...found].sort(), [1, 2, 3])
 })
 
 test('a slow disk completes no write until the delay is over', () => {
   const { disk, environment } = diskWith(1)
+
   disk.slowUntilUs = 10
   assert.equal(disk.complete(1), [])
+
   environment.nowUs = 10
   assert.is(disk.complete(1).length, 1)
 })
 
 test('after a failed write, all later ones fail, even if there is room again', () => {
   const { disk, outcomes } = diskWith(3)
+
   callBack(disk.complete(1))
   disk.isFull = true
   callBack(disk.complete(1))
   disk.repair()
   callBack(disk.complete(1))
+
   assert.equal(outcomes, ['1', '2 failed', '3 failed'])
   assert.ok((disk.open()?.record.commit ?? 0) < 3)
 })
 
 test('a lost disk is empty, and the next process can write again after a failed write', () => {
   const { disk, outcomes } = diskWith(1)
+
   disk.isFull = true
   callBack(disk.complete(1))
   disk.repair()
@@ -76,6 +88,7 @@ test('a lost disk is empty, and the next process can write again after a failed 
   disk.write({ record: { commit: 9 } as StorageRecord }, () => outcomes.push('9'))
   callBack(disk.complete(1))
   assert.equal(outcomes, ['1 failed', '9'])
+
   disk.wipe()
   assert.is(disk.open(), null)
 })
@@ -83,9 +96,11 @@ test('a lost disk is empty, and the next process can write again after a failed 
 test('a write is not affected if the caller changes its array afterwards', () => {
   const { disk } = diskWith(1)
   const append = [{ chain: 1 }] as never[]
+
   disk.write({ append }, () => {})
   append.length = 0
   disk.complete(2)
+
   assert.is(disk.open()?.entries.length, 1)
 })
 
@@ -93,11 +108,13 @@ test('DiskLife records all writes, how many completed, how many survived, and wh
   for (let seed = 0; seed < 20; seed++) {
     const diskLives: DiskLife[][] = []
     const { disk } = diskWith(5, seed, diskLives)
+
     disk.complete(2)
     disk.complete(1)
     disk.crash()
     const stored = disk.open()
     disk.wipe()
+
     const [first, second] = diskLives[0] ?? []
     assert.equal(
       first?.writes.map(({ record }) => record?.commit),
@@ -111,15 +128,20 @@ test('DiskLife records all writes, how many completed, how many survived, and wh
 
 test('a write that fails but reaches the disk counts as surviving, and not as completed', () => {
   const kept = new Set<number | undefined>()
+
   for (let seed = 0; seed < 20; seed++) {
     const diskLives: DiskLife[][] = []
     const { disk } = diskWith(2, seed, diskLives)
+
     disk.isFull = true
     disk.complete(2)
     disk.crash()
+
     assert.equal(diskLives[0]?.[0]?.done, [])
+
     kept.add(diskLives[0]?.[0]?.kept)
   }
+
   assert.equal([...kept].sort(), [0, 1])
 })
 

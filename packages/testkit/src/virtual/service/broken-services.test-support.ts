@@ -45,12 +45,14 @@ const first = defineMachine({
     hold({ seats }, seat, ctx) {
       if (seats.has(seat)) throw ctx.rejection('taken')
       seats.set(seat, { id: bug === 'module variable' ? ++lastId : seats.size, status: 'held' })
+
       ctx.schedule(
         seat,
         bug === 'forgotten lease' ? { ttlMs: 86_400_000 } : { afterMs: 600_000 },
         'expire',
         seat,
       )
+
       ctx.schedule('daily', { afterMs: 86_400_000 }, 'daily', 1)
       ctx.schedule('reminder', { cron: '* * * * * *' }, 'remind')
     },
@@ -111,6 +113,7 @@ const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
       for await (const _ of client.watch.sold()) return
     }
     if (bug === 'a second client') await connect<typeof v1>(options.urls, options).submit.hold(`B${seat}`)
+
     await Promise.allSettled([
       client.submit.hold(seat).then(() => client.submit.buy(seat)),
       client.query.sold(),

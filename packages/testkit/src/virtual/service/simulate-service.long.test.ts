@@ -73,6 +73,7 @@ const patient = { shrinkMs: 600_000 }
 
 test('a forgotten timer shrinks to one caller without faults, and the report shows what happened to its row', async () => {
   const report = await play('forgotten timer', patient)
+
   match(report, /1 caller \(\w+\), no faults/)
   match(report, /user:\w+ +hold\(('A\d+')\).*buy\(\1\).*timer +expire\(\1\).*seats\[\1\]: deleted/s)
   not.match(report, /fault:|Corosync/)
@@ -115,9 +116,11 @@ test("with --inspect, a debugger stops in the user's code", async () => {
     '1',
     '--inspect',
   ]
+
   const child = spawn(process.execPath, args, { env: { ...process.env, BUG: 'reducers' } })
   using _ = { [Symbol.dispose]: () => void child.kill() }
   let output = ''
+
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
   const socket = new WebSocket(await waitUntil(() => /ws:\S+/.exec(output)?.[0]))
   const send = (method: string, params = {}): void => socket.send(JSON.stringify({ id: 1, method, params }))
@@ -129,6 +132,7 @@ test("with --inspect, a debugger stops in the user's code", async () => {
     if (hasStopped) socket.close()
     else send('Debugger.resume')
   })
+
   await once(socket, 'open')
   send('Debugger.enable')
   send('Debugger.setPauseOnExceptions', { state: 'all' })
@@ -137,6 +141,7 @@ test("with --inspect, a debugger stops in the user's code", async () => {
     () => child.exitCode !== null,
     () => output,
   )
+
   equal([hasStopped, child.exitCode], [true, 1])
 })
 

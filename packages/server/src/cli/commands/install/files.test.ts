@@ -16,7 +16,9 @@ test("an installed service has the sandbox, the timeouts and the dependencies of
   for (const unit of ['quorate.service', 'quorate-stop.service']) {
     const packaged = readFileSync(new URL(`../../../../../../debian/${unit}`, import.meta.url), 'utf8')
     const settings = packaged.split('\n').filter((line) => /^\w+=/.test(line) && !ownSettings.test(line))
+
     const installed = files[`/etc/systemd/system/${unit}`]?.split('\n') ?? []
+
     equal(
       settings.filter((line) => !installed.includes(line)),
       [],
@@ -29,10 +31,13 @@ test('`rollback` returns to the last build that has worked, also if the new one 
   const { home, cli, previous, replaced } = locateFiles(service)
   const folder = temporaryFolder('home')
   const script = `${formatFiles(service, '/bin/echo')[cli]}`.replaceAll(home, folder)
+
   const run = (verb: string): string => execFileSync('sh', ['-c', script, cli, verb], { encoding: 'utf8' })
   match(run('rollback'), '/votes.mjs rollback')
+
   writeFileSync(previous.replace(home, folder), '')
   match(run('rollback'), '/votes.previous.mjs rollback')
+
   writeFileSync(replaced.replace(home, folder), '')
   match(run('rollback'), '/votes.replaced.mjs rollback')
   match(run('status'), '/votes.mjs status')
