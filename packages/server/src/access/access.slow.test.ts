@@ -1,4 +1,4 @@
-// Tokens and roles: who gets in, and for how long.
+// Tests authentication and authorization: tokens, roles, revocation, expiry and the audit log.
 
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
@@ -21,7 +21,7 @@ interface Context {
 
 const test = suite<Context>('tokens and roles')
 
-const tokenOf = (name: string): string => `token-of-${name}`
+const tokenFor = (name: string): string => `token-of-${name}`
 
 /** The lines that the nodes have logged. */
 const logged: string[] = []
@@ -36,12 +36,12 @@ const log = pino(
 
 test.before(async (context) => {
   context.group = await openCounters({ insecure: false, log })
-  for (const role of roles) await context.group.createToken(`the-${role}`, { role, token: tokenOf(role) })
+  for (const role of roles) await context.group.createToken(`the-${role}`, { role, token: tokenFor(role) })
 })
 
 test.after(({ group }) => group.close())
 
-const by = (name: string) => ({ authorization: `Bearer ${tokenOf(name)}` })
+const authAs = (name: string) => ({ authorization: `Bearer ${tokenFor(name)}` })
 
 const inputs: Record<string, object> = {
   '/value': { by: 0 },
@@ -49,27 +49,35 @@ const inputs: Record<string, object> = {
   '/queries/admin/logState': { index: 1 },
 }
 
-async function statusOf({ group }: Context, headers: Record<string, string>, url: string): Promise<number> {
+async function fetchStatus(
+  { group }: Context,
+  headers: Record<string, string>,
+  url: string,
+): Promise<number> {
   const request = url in inputs ? ({ method: 'POST', payload: inputs[url] as object } as const) : {}
   return (await group.node(1).app.inject({ url, headers, ...request })).statusCode
 }
 
-test('requests without a valid token are refused, except for health, metrics and the OpenAPI document', async (context) => {
+test('requests without a valid token are denied, except for health, metrics and the OpenAPI document', async (context) => {
   const { app } = context.group.node(1)
 
-  for (const headers of [{}, by('nobody'), { authorization: `Bearer ${hashToken(tokenOf('client'))}` }]) {
+  for (const headers of [
+    {},
+    authAs('nobody'),
+    { authorization: `Bearer ${hashToken(tokenFor('client'))}` },
+  ]) {
     const response = await app.inject({ url: '/value', headers })
     equal([response.statusCode, response.json().error.code], [401, 'unauthorized'])
     equal([response.headers['www-authenticate'], response.headers['quorate-node']], ['Bearer', '1'])
   }
 
   for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json', '/admin/openapi.json']) {
-    is(await statusOf(context, {}, path), 200, path)
+    is(await fetchStatus(context, {}, path), 200, path)
   }
 })
 
-test('a route accepts tokens with its role or a higher one, and refuses all others', async (context) => {
-  const rights = {
+test('a route accepts tokens with its role or a higher one, and denies all others', async (context) => {
+  const expectedStatuses = {
     '/queries/admin/status': [200, 200, 200],
     '/queries/admin/load': [200, 200, 200],
     '/value': [403, 200, 200],
@@ -77,20 +85,22 @@ test('a route accepts tokens with its role or a higher one, and refuses all othe
     '/queries/admin/logState': [403, 403, 200],
     '/broken': [403, 403, 500],
   }
-  for (const [url, expected] of Object.entries(rights)) {
+
+  for (const [url, expected] of Object.entries(expectedStatuses)) {
     equal(
-      await Promise.all(['reader', 'client', 'operator'].map((name) => statusOf(context, by(name), url))),
+      await Promise.all(
+        ['reader', 'client', 'operator'].map((name) => fetchStatus(context, authAs(name), url)),
+      ),
       expected,
       url,
     )
   }
 })
 
-test('an insecure node refuses requests of foreign web pages, unless they have a token', async () => {
+test('an insecure node denies requests from foreign web pages, unless they have a token', async () => {
   await using group = await openCounters({ allowedHosts: ['counter.example'] })
   const context = { group }
-
-  await context.group.createToken('ann', { role: 'client', token: tokenOf('ann') })
+  await context.group.createToken('ann', { role: 'client', token: tokenFor('ann') })
 
   const foreign = [
     { host: 'evil.example' },
@@ -99,15 +109,14 @@ test('an insecure node refuses requests of foreign web pages, unless they have a
   ] as Record<string, string>[]
 
   for (const headers of foreign) {
-    is(await statusOf(context, { ...headers, ...by('ann') }, '/value'), 200)
-    is(await statusOf(context, headers, '/value'), 403)
-    is(await statusOf(context, headers, '/healthz'), 200)
+    is(await fetchStatus(context, { ...headers, ...authAs('ann') }, '/value'), 200)
+    is(await fetchStatus(context, headers, '/value'), 403)
+    is(await fetchStatus(context, headers, '/healthz'), 200)
   }
-  is(await statusOf(context, { host: 'counter.example' }, '/value'), 200)
+  is(await fetchStatus(context, { host: 'counter.example' }, '/value'), 200)
 
   // Otherwise, anybody could give themselves a proven identity.
   const sha256 = hashToken('mine')
-
   for (const [url, payload] of [
     ['/commands/admin/createToken', { identity: 'ann', sha256 }],
     ['/commands/admin/createPageToken', { sha256 }],
@@ -117,58 +126,64 @@ test('an insecure node refuses requests of foreign web pages, unless they have a
   }
 })
 
-test("a node's web page can read the answers of all nodes, but a foreign page cannot", async ({ group }) => {
+test("a node's web page can read responses from all nodes, but a foreign page cannot", async ({ group }) => {
   const { app } = group.node(2)
-  const allowedAt = (headers: Readonly<Record<string, unknown>>) => headers['access-control-allow-origin']
+  const allowedOrigin = (headers: Readonly<Record<string, unknown>>) => headers['access-control-allow-origin']
   const origin = group.url(1)
 
-  // The page must be able to read refusals, too: it then asks for a token.
+  // The page must also be able to read a denial, so that it can prompt for a token.
   for (const [token, status] of [
-    [by('nobody'), 401],
-    [by('reader'), 200],
+    [authAs('nobody'), 401],
+    [authAs('reader'), 200],
   ] as const) {
     const response = await app.inject({ url: '/queries/admin/status', headers: { origin, ...token } })
-    equal([response.statusCode, allowedAt(response.headers)], [status, origin])
+    equal([response.statusCode, allowedOrigin(response.headers)], [status, origin])
     is(response.headers['access-control-expose-headers'], 'quorate-node')
   }
 
-  const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
-  const preflight = await app.inject({ url: '/value', method: 'OPTIONS', headers: { origin, ...asks } })
-  equal([preflight.statusCode, allowedAt(preflight.headers)], [204, origin])
+  const preflightHeaders = {
+    'access-control-request-method': 'PUT',
+    'access-control-request-headers': 'authorization',
+  }
+  const preflight = await app.inject({
+    url: '/value',
+    method: 'OPTIONS',
+    headers: { origin, ...preflightHeaders },
+  })
+  equal([preflight.statusCode, allowedOrigin(preflight.headers)], [204, origin])
   match(`${preflight.headers['access-control-allow-methods']}`, 'PUT')
   is(preflight.headers['access-control-allow-headers'], 'authorization')
 
-  const foreign = { origin: 'https://evil.example', ...by('reader') }
-  is(allowedAt((await app.inject({ url: '/queries/admin/status', headers: foreign })).headers), undefined)
+  const foreign = { origin: 'https://evil.example', ...authAs('reader') }
+  is(allowedOrigin((await app.inject({ url: '/queries/admin/status', headers: foreign })).headers), undefined)
 })
 
-/** Asks node 1 as an operator. */
-function manage(group: CounterGroup, method: 'GET' | 'POST', url: string, payload?: object) {
-  return group.node(1).app.inject({ method, url, headers: by('operator'), ...(payload && { payload }) })
+/** Sends a request to node 1 with the operator's token. */
+function requestAsOperator(group: CounterGroup, method: 'GET' | 'POST', url: string, payload?: object) {
+  return group.node(1).app.inject({ method, url, headers: authAs('operator'), ...(payload && { payload }) })
 }
 
-const create = (group: CounterGroup, name: string, token: string, fields: object = {}) =>
-  manage(group, 'POST', '/commands/admin/createToken', {
+const createToken = (group: CounterGroup, name: string, token: string, fields: object = {}) =>
+  requestAsOperator(group, 'POST', '/commands/admin/createToken', {
     identity: name,
-    sha256: hashToken(tokenOf(token)),
+    sha256: hashToken(tokenFor(token)),
     ...fields,
   })
 
 const revoke = (group: CounterGroup, identity: string, id?: string) =>
-  manage(group, 'POST', '/commands/admin/revoke', { identity, id })
+  requestAsOperator(group, 'POST', '/commands/admin/revoke', { identity, id })
 
 const drain = { method: 'POST', url: '/commands/admin/drain', payload: { node: 1 } } as const
 
-const askAt = (group: CounterGroup, nodeid: number, name: string, url = '/value?stale=true') =>
-  group.node(nodeid).app.inject({ url, headers: by(name) })
+const requestAt = (group: CounterGroup, nodeid: number, name: string, url = '/value?stale=true') =>
+  group.node(nodeid).app.inject({ url, headers: authAs(name) })
 
-/** Opens a stream and a long poll. The promise in the result is fulfilled when the node has cut off both. */
+/** Opens a stream and a long poll. The returned `cut` resolves when the node has closed both. */
 async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
-  const headers = by(name)
+  const headers = authAs(name)
   const before = await countPolls(group.node(nodeid))
 
   const stream = await fetch(`${group.url(nodeid)}/watches/changes`, { headers })
-
   is(stream.status, 200)
 
   const responses = Promise.allSettled([
@@ -177,9 +192,12 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
   ])
   const isOpen = async () => (await countPolls(group.node(nodeid))) > before
   await waitUntil(isOpen)
-  const cut = responses.then((all) =>
+
+  const cut = responses.then((outcomes) =>
     equal(
-      all.map((each) => (each.status === 'rejected' ? 'cut' : `${each.value}`.split('\n\n').at(-2))),
+      outcomes.map((outcome) =>
+        outcome.status === 'rejected' ? 'cut' : `${outcome.value}`.split('\n\n').at(-2),
+      ),
       ['event: reauthenticate\ndata: {}', 'cut'],
     ),
   )
@@ -187,100 +205,104 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
   return { isOpen, cut }
 }
 
-test('a new token works at all nodes, and its revocation cuts off its streams and long polls', async ({
+test('a new token works on all nodes, and revoking it closes its streams and long polls', async ({
   group,
 }) => {
-  is((await create(group, 'ann', 'ann', { role: 'reader' })).statusCode, 200)
+  is((await createToken(group, 'ann', 'ann', { role: 'reader' })).statusCode, 200)
 
   const open = await Promise.all([1, 2, 3].map((nodeid) => keepOpen(group, nodeid, 'ann')))
   is((await revoke(group, 'ann')).statusCode, 200)
 
   await Promise.all(open.map(({ cut }) => cut))
-  for (const nodeid of [1, 2, 3]) is((await askAt(group, nodeid, 'ann')).statusCode, 401)
+  for (const nodeid of [1, 2, 3]) is((await requestAt(group, nodeid, 'ann')).statusCode, 401)
   is((await revoke(group, 'ann')).statusCode, 404)
 })
 
-test('a token can be replaced without a gap, but all tokens of a name have the same permissions', async ({
+test("a token can be rotated without downtime, but all of an identity's tokens have the same permissions", async ({
   group,
 }) => {
-  const first: IdentityInfo = (await create(group, 'bob', 'bob-1', { role: 'client' })).json().result
+  const first: IdentityInfo = (await createToken(group, 'bob', 'bob-1', { role: 'client' })).json().result
+  equal((await createToken(group, 'bob', 'bob-1', { role: 'client' })).json().result, first)
 
-  equal((await create(group, 'bob', 'bob-1', { role: 'client' })).json().result, first)
-
-  const codeOf = async (...args: [string, string, object?]) =>
-    (await create(group, ...args)).json().error?.code
-  is(await codeOf('bob', 'bob-2', { role: 'operator' }), 'other-permissions')
-  is(await codeOf('bob', 'bob-2', { role: 'client', prefixes: {} }), 'other-permissions')
-  is(await codeOf('bob', 'bob-2', { role: 'client', prefixes: { typo: ['a'] } }), 'bad-request')
-  is(await codeOf('eve', 'bob-1', { role: 'client' }), 'credential-in-use')
-  is(await codeOf('eve', 'eve'), 'not-found')
-  is(await codeOf('operator', 'eve', { role: 'reader' }), 'bad-request')
-  is(await codeOf('bob', 'bob-2'), undefined)
+  const tryCreate = async (...args: [string, string, object?]) =>
+    (await createToken(group, ...args)).json().error?.code
+  is(await tryCreate('bob', 'bob-2', { role: 'operator' }), 'other-permissions')
+  is(await tryCreate('bob', 'bob-2', { role: 'client', prefixes: {} }), 'other-permissions')
+  is(await tryCreate('bob', 'bob-2', { role: 'client', prefixes: { typo: ['a'] } }), 'bad-request')
+  is(await tryCreate('eve', 'bob-1', { role: 'client' }), 'credential-in-use')
+  is(await tryCreate('eve', 'eve'), 'not-found')
+  is(await tryCreate('operator', 'eve', { role: 'reader' }), 'bad-request')
+  is(await tryCreate('bob', 'bob-2'), undefined)
 
   const second = await keepOpen(group, 1, 'bob-2')
   await revoke(group, 'bob', first.credentials[0]?.id)
-  is((await askAt(group, 1, 'bob-1')).statusCode, 401)
-  is((await askAt(group, 1, 'bob-2', '/queries/admin/identity')).json().result.role, 'client')
+  is((await requestAt(group, 1, 'bob-1')).statusCode, 401)
+  is((await requestAt(group, 1, 'bob-2', '/queries/admin/identity')).json().result.role, 'client')
   ok(await second.isOpen())
 
   await revoke(group, 'bob')
   await second.cut
 })
 
-test('an operator who revokes their own token still gets the answer', async ({ group }) => {
-  await create(group, 'leaving', 'leaving', { role: 'operator' })
+test('an operator who revokes their own token still gets the response', async ({ group }) => {
+  await createToken(group, 'leaving', 'leaving', { role: 'operator' })
 
-  const revoke = () =>
+  const revokeSelf = () =>
     fetch(`${group.url(1)}/commands/admin/revoke`, {
       method: 'POST',
-      headers: { ...by('leaving'), 'content-type': 'application/json' },
+      headers: { ...authAs('leaving'), 'content-type': 'application/json' },
       body: '{"identity":"leaving"}',
     })
 
-  equal([(await revoke()).status, (await revoke()).status], [200, 401])
+  equal([(await revokeSelf()).status, (await revokeSelf()).status], [200, 401])
 })
 
 /** Returns the head of an HTTP request with a token. */
 const formatHead = (request: string, name: string, bodyLength = 0): string =>
-  `${request} HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer ${tokenOf(name)}\r\n` +
+  `${request} HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer ${tokenFor(name)}\r\n` +
   `content-type: application/json\r\ncontent-length: ${bodyLength}\r\n\r\n`
 
-/** Sends text to node 1. Resolves when the node has begun this number of requests. */
-async function sendText(group: CounterGroup, text: string, count = 1): Promise<Socket> {
+/** Writes raw HTTP to node 1, and resolves when the node has received `count` request heads. */
+async function sendRaw(group: CounterGroup, text: string, count = 1): Promise<Socket> {
   const { server } = group.node(1).app
-  let begun = 0
-  const note = (): number => begun++
-  server.on('request', note)
+  let received = 0
+  const countRequest = (): number => received++
+  server.on('request', countRequest)
+
   const socket = connect(Number(new URL(group.url(1)).port), '127.0.0.1').on('error', () => {})
   socket.write(text)
-  await waitUntil(() => begun === count)
-  server.off('request', note)
+  await waitUntil(() => received === count)
+
+  server.off('request', countRequest)
   return socket
 }
 
 test('a revoked operator cannot revoke others with a request whose body it has held back', async ({
   group,
 }) => {
-  await create(group, 'slow', 'slow', { role: 'operator' })
-  await create(group, 'victim', 'victim', { role: 'reader' })
+  await createToken(group, 'slow', 'slow', { role: 'operator' })
+  await createToken(group, 'victim', 'victim', { role: 'reader' })
+
   const body = '{"identity":"victim"}'
-  const socket = await sendText(group, formatHead('POST /commands/admin/revoke', 'slow', body.length))
+  const socket = await sendRaw(group, formatHead('POST /commands/admin/revoke', 'slow', body.length))
   await revoke(group, 'slow')
   socket.setEncoding('utf8').write(body)
   const [response] = await once(socket, 'data')
   socket.destroy()
 
   match(response, /^HTTP\/1.1 401 /)
-  is((await askAt(group, 1, 'victim')).statusCode, 200)
+  is((await requestAt(group, 1, 'victim')).statusCode, 200)
 })
 
 test('a request that waits behind a long poll is not applied after its token was revoked', async ({
   group,
 }) => {
-  await create(group, 'patient', 'patient', { role: 'operator' })
+  await createToken(group, 'patient', 'patient', { role: 'operator' })
+
   const poll = `${formatHead('GET /queries/counted?holdMs=50000', 'reader', 2)}{}`
-  await sendText(group, poll + formatHead('POST /commands/admin/enableTls', 'patient'), 2)
+  await sendRaw(group, poll + formatHead('POST /commands/admin/enableTls', 'patient'), 2)
   await revoke(group, 'patient')
+
   logged.length = 0
   const { submit } = group.node(1).replica
   await submit.add(1)
@@ -291,15 +313,16 @@ test('a request that waits behind a long poll is not applied after its token was
   is((await group.node(1).app.inject('/tls/ca')).statusCode, 404)
 })
 
-test('the audit names the identity of each action of an operator, and no log shows a hash', async ({
+test('the audit log names the identity behind each operator action, and no log shows a token hash', async ({
   group,
 }) => {
   logged.length = 0
-  await create(group, 'cat', 'cat', { role: 'reader' })
-  await group.node(2).app.inject({ ...drain, headers: by('cat') })
+  await createToken(group, 'cat', 'cat', { role: 'reader' })
+  await group.node(2).app.inject({ ...drain, headers: authAs('cat') })
   await group.node(2).app.inject(drain)
-  await manage(group, 'GET', '/backup')
-  const listed = await manage(group, 'GET', '/queries/admin/identities')
+  await requestAsOperator(group, 'GET', '/backup')
+  const listed = await requestAsOperator(group, 'GET', '/queries/admin/identities')
+
   const audits = logged.map((line) => JSON.parse(line).audit).filter(Boolean)
   equal(
     audits.map(({ identity, method, url, status, body }) => [identity, `${method} ${url}`, status ?? body]),
@@ -312,31 +335,35 @@ test('the audit names the identity of each action of an operator, and no log sho
     ],
   )
 
-  const shown = [...logged, listed.body, (await manage(group, 'POST', '/queries/admin/log')).body].join()
-  for (const secret of [tokenOf('cat'), hashToken(tokenOf('cat')).slice(0, 12)]) not.match(shown, secret)
+  const shown = [
+    ...logged,
+    listed.body,
+    (await requestAsOperator(group, 'POST', '/queries/admin/log')).body,
+  ].join()
+  for (const secret of [tokenFor('cat'), hashToken(tokenFor('cat')).slice(0, 12)]) not.match(shown, secret)
 })
 
-test('padding in the URL does not hide from the audit what an operator changes', async ({ group }) => {
+test("padding the URL does not hide an operator's change from the audit log", async ({ group }) => {
   logged.length = 0
   const url = `/commands/admin/resume?${'&'.repeat(2_000)}`
-  is((await manage(group, 'POST', url, { node: 3 })).statusCode, 200)
+  is((await requestAsOperator(group, 'POST', url, { node: 3 })).statusCode, 200)
 
   const audit = logged.map((line) => JSON.parse(line).audit).find(Boolean)
   equal([audit.url, audit.body], ['/commands/admin/resume', { node: 3 }])
 })
 
-test('a reader cannot fill the log with refused requests', async () => {
+test('a reader cannot flood the log with denied requests', async () => {
   await using group = await openCounters({ insecure: false, log })
 
-  await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
+  await group.createToken('noisy', { role: 'reader', token: tokenFor('noisy') })
   for (let count = 0; count < 3 * rejectionsMax; count++) {
-    await group.node(1).app.inject({ ...drain, headers: by('noisy') })
+    await group.node(1).app.inject({ ...drain, headers: authAs('noisy') })
   }
 
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 
-test('a fencer that fills its part of the audit is rejected, but an operator is not', async () => {
+test('a fencer that uses up its audit log quota is rejected, but an operator is not', async () => {
   await using group = await openCounters({ insecure: false, log })
   const url = '/commands/admin/reportFenced'
 
@@ -344,11 +371,12 @@ test('a fencer that fills its part of the audit is rejected, but an operator is 
     ['fencer', true],
     ['operator', false],
   ] as const) {
-    await group.createToken(role, { role, token: tokenOf(role) })
+    await group.createToken(role, { role, token: tokenFor(role) })
     logged.length = 0
+
     let actions = 0
     for (let count = 0; count < 2_400; count++) {
-      const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
+      const request = { method: 'POST', url, headers: authAs(role), payload: { node: 2, atMs: 1 } } as const
       if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
     }
 
@@ -367,23 +395,23 @@ test('a bug in a route cannot fill the log', async () => {
   is(logged.filter((line) => JSON.parse(line).level === 50).length, errorsMax + 1)
 })
 
-test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {
+test('without a majority, a node uses the tokens it last knew, and still expires them', async () => {
   await using group = await openCounters({ insecure: false, optionsOf: () => ({ storage: undefined }) })
   const expiresAtMs = Date.now() + 3_600_000
-
-  await group.createToken('ann', { role: 'reader', token: tokenOf('ann'), expiresAtMs })
+  await group.createToken('ann', { role: 'reader', token: tokenFor('ann'), expiresAtMs })
   const { cut } = await keepOpen(group, 1, 'ann')
+
   await Promise.all([group.crash(2), group.crash(3)])
   await waitUntil(() => !group.node(1).replica.status.primary)
-  is((await askAt(group, 1, 'ann')).statusCode, 200)
-  is((await askAt(group, 1, 'unknown')).statusCode, 503)
+  is((await requestAt(group, 1, 'ann')).statusCode, 200)
+  is((await requestAt(group, 1, 'unknown')).statusCode, 503)
 
   const { now } = Date
   Date.now = () => expiresAtMs
 
   try {
     await cut
-    match((await askAt(group, 1, 'ann')).json().error.message, /^The token expired at 20/)
+    match((await requestAt(group, 1, 'ann')).json().error.message, /^The token expired at 20/)
   } finally {
     Date.now = now
   }
@@ -391,21 +419,24 @@ test('without a majority, a node goes by what it last knew, and still lets token
   // This node has no state, so it knows no token.
   await group.crash(1)
   await group.restart(1)
-  is((await askAt(group, 1, 'ann')).statusCode, 503)
+  is((await requestAt(group, 1, 'ann')).statusCode, 503)
 })
 
-test('a node that rejoins applies no command of a token that was revoked while it was away', async () => {
+test('a rejoining node rejects commands whose token was revoked while it was away', async () => {
   await using group = await openCounters({ insecure: false })
-
-  await group.createToken('ann', { role: 'client', token: tokenOf('ann') })
+  await group.createToken('ann', { role: 'client', token: tokenFor('ann') })
   const { replica, app } = group.node(3)
+
   group.network.partition([[1, 2], [3]])
   await waitUntil(() => !replica.status.primary)
   await group.node(1).service.identities.revoke('ann')
-  const response = app.inject({ method: 'POST', url: '/value', headers: by('ann'), payload: { by: 1 } }).then(
-    ({ statusCode }) => statusCode,
-    () => 'cut off',
-  )
+
+  const response = app
+    .inject({ method: 'POST', url: '/value', headers: authAs('ann'), payload: { by: 1 } })
+    .then(
+      ({ statusCode }) => statusCode,
+      () => 'cut off',
+    )
   await waitUntil(() => replica.status.pending.reads + replica.status.pending.commands > 0)
   group.network.heal()
 

@@ -3,7 +3,7 @@ import { is } from 'uvu/assert'
 import { openCounters } from '../counter.test-support.ts'
 import { generateToken } from './tokens.ts'
 
-test('an insecure node does not take the holder of a token that it has missed for anybody', async () => {
+test('an insecure node without quorum does not treat an unknown token as anonymous', async () => {
   await using group = await openCounters()
   const { app, replica } = group.node(3)
   const lost = replica.once('no-quorum')

@@ -18,9 +18,10 @@ async function open() {
 
 test.after.each(() => mock.restoreAll())
 
-test('a late copy of its creation does not bring a revoked token back', async () => {
+test('replaying the creation of a revoked token does not restore it', async () => {
   await using group = await open()
   const { identities } = group
+
   await identities.revoke('ann')
   await assert.rejects(identities.addToken('ann', 'first', reader), { code: 'credential-in-use' })
   await assert.rejects(identities.revoke('ann'), { code: 'not-found' })
@@ -44,7 +45,7 @@ test('a token that was revoked after its expiry stays revoked, too', async () =>
   await assert.rejects(group.identities.addToken('bob', 'short', reader), { code: 'credential-in-use' })
 })
 
-test('a revoked identity leaves the metadata after a day', async () => {
+test('a revoked identity is removed from the metadata after a day', async () => {
   await using group = await open()
 
   await group.identities.revoke('ann')

@@ -11,8 +11,8 @@ import { defineService } from '../service/define-service.ts'
 import { query } from '../service/shorthand.ts'
 import { Scope } from './prefixes.ts'
 
-/** Removes everything up to `../`, as a path does. */
-const path = z.string().transform((given) => given.replace(/^.*\.\.\//, ''))
+/** Removes everything up to `../`, like path normalization. */
+const path = z.string().transform((raw) => raw.replace(/^.*\.\.\//, ''))
 
 const machine = defineMachine({
   name: 'files',
@@ -38,7 +38,7 @@ const files = defineService({
     list: query(z.string().optional(), ({ files }, prefix) => [...files.prefix(prefix ?? '')], {
       names: (prefix) => ({ files: prefix }),
     }),
-    some: query(z.any(), ({ files }) => [...files], { names: (given) => ({ files: given }) }),
+    some: query(z.any(), ({ files }) => [...files], { names: (input) => ({ files: input }) }),
     count: ({ files }) => files.size,
   },
   events: 'reader',
@@ -49,7 +49,7 @@ const files = defineService({
   },
 })
 
-const ann = (prefixes: Identity['prefixes']): Identity => ({
+const createIdentity = (prefixes: Identity['prefixes']): Identity => ({
   name: 'ann',
   role: 'client',
   isProven: true,
@@ -76,7 +76,7 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-test('a name in the path must have a prefix, even if it comes in the query', async ({ ask }) => {
+test('a path parameter must match a prefix, even if it is passed in the query string', async ({ ask }) => {
   const paths = [
     '/files/app%2Fa',
     '/files/-?name=app/a',
@@ -84,12 +84,13 @@ test('a name in the path must have a prefix, even if it comes in the query', asy
     '/files/-?name=other',
     '/folders/app%2Fa',
   ]
-  equal(await Promise.all(paths.map((each) => ask(each))), [200, 200, 403, 403, 403])
+
+  equal(await Promise.all(paths.map((url) => ask(url))), [200, 200, 403, 403, 403])
 })
 
-test('a route without a rule refuses an identity with prefixes', async ({ ask }) => {
-  for (const each of ['/forgotten', '/commands/clear', '/queries/count', '/events']) {
-    is(await ask(each), 403, each)
+test('a route without a rule denies an identity with prefixes', async ({ ask }) => {
+  for (const url of ['/forgotten', '/commands/clear', '/queries/count', '/events']) {
+    is(await ask(url), 403, url)
   }
 })
 
@@ -102,14 +103,14 @@ test('derived routes check all names of the parsed input', async ({ ask }) => {
   is(await ask('/queries/list'), 403)
 })
 
-test('an input without a name admits no identity with prefixes', async ({ ask }) => {
+test('an identity with prefixes is denied if the input contains no name', async ({ ask }) => {
   is(await ask('/queries/some', ['app/a']), 200)
   for (const input of [undefined, null, '', [], [null]]) {
     is(await ask('/queries/some', input), 403, JSON.stringify(input))
   }
 })
 
-test('a rule for an unknown parameter is refused at the start', async () => {
+test('a rule for an unknown parameter is rejected at startup', async () => {
   const opening = DevGroup.open(
     defineService({
       machine,
@@ -117,14 +118,14 @@ test('a rule for an unknown parameter is refused at the start', async () => {
     }),
     { log: null },
   )
+
   match(await opening.then((group) => group.close().then(() => 'opened'), String), /must name a parameter/)
 })
 
 test('a list has each permitted name once, in order, however the prefixes overlap', () => {
   const table = new Table(['a', 'a/1', 'a/2', 'a0', 'b/1', 'c/1', 'c/2'].map((key) => [key, true] as const))
-  const scope = new Scope(ann({ files: ['c/', 'a/1', 'a/', 'c/'] }), 'files')
-
-  const list = (part = {}): string => [...scope.list(table, part)].map(([key]) => key).join(' ')
+  const scope = new Scope(createIdentity({ files: ['c/', 'a/1', 'a/', 'c/'] }), 'files')
+  const list = (range = {}): string => [...scope.list(table, range)].map(([key]) => key).join(' ')
 
   is(list(), 'a/1 a/2 c/1 c/2')
   is(list({ prefix: 'a' }), 'a/1 a/2')
@@ -132,7 +133,7 @@ test('a list has each permitted name once, in order, however the prefixes overla
   is(list({ prefix: 'b' }), '')
   is(list({ cursor: 'a/1' }), 'a/2 c/1 c/2')
   is(list({ cursor: 'b' }), 'c/1 c/2')
-  is(new Scope(ann({}), 'constructor').has(''), false)
+  is(new Scope(createIdentity({}), 'constructor').has(''), false)
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// GET /backup, for a service that has done nothing to support it.
+// Tests GET /backup on a service that has no backup-specific code.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -22,7 +22,7 @@ import { backupsMax } from './backup.ts'
 const test = suite('GET /backup')
 const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
 
-/** The state is much larger than the buffers of a connection. */
+/** Makes the state much larger than the socket buffers. */
 const pageCount = 1_000
 const page = 'x'.repeat(64 * 1024)
 
@@ -51,54 +51,54 @@ test.after(async () => {
 const download = (nodeid: number, token?: string) =>
   downloadBackup({ urls: [group.url(nodeid)], token, responseTimeoutMs: 60_000, silenceMs: 60_000 })
 
-/** Asks for a backup, and reads nothing of it. */
-async function begin(nodeid: number): Promise<IncomingMessage> {
+/** Requests a backup without reading the response body. */
+async function startBackup(nodeid: number): Promise<IncomingMessage> {
   const request = get(`${group.url(nodeid)}/backup`, { headers: { authorization: 'Bearer ann' } })
   return (await once(request, 'response'))[0]
 }
 
-async function editionIn(name: string, blocks: AsyncIterable<Uint8Array>): Promise<number> {
+async function readEdition(name: string, blocks: AsyncIterable<Uint8Array>): Promise<number> {
   const { stored, close } = await openBackup((await writeBackup(join(folder, name), blocks)).file)
   const { pages, edition } = (await stateAtEnd(machine, stored)).state as StateOf<typeof machine>
-
   await close()
 
   is(pages.length, pageCount)
-
   return edition
 }
 
 test('only an operator whose identity is proven gets a backup', async () => {
-  const rejection = (token?: string) =>
+  const tryDownload = (token?: string) =>
     download(1, token)
       .next()
       .catch(({ code }) => code)
-  equal(await Promise.all([undefined, 'guessed', 'bob'].map(rejection)), [
+
+  equal(await Promise.all([undefined, 'guessed', 'bob'].map(tryDownload)), [
     'identity-needed',
     'identity-needed',
     'forbidden',
   ])
 })
 
-test('a reader that pauses delays no command, fills no buffer, and gets the state of its request', async () => {
+test('a paused reader delays no command, fills no buffer, and gets the state as of its request', async () => {
   const { app, replica } = group.node(2)
   const before = await group.node(1).replica.submit.revise()
-  const [[, response], paused] = await Promise.all([once(app.server, 'request'), begin(2)])
+  const [[, response], paused] = await Promise.all([once(app.server, 'request'), startBackup(2)])
 
-  // Encoding the whole state would take one turn of the event loop for each two pages.
+  // Encoding the whole state would take one turn of the event loop for every two pages.
   for (let count = 0; count < pageCount; count++) await turn()
   await replica.submit.revise()
 
   ok(response.writableLength < 4 * 2 ** 20, `${response.writableLength} bytes are buffered`)
-  is(await editionIn('paused', paused), before)
+  is(await readEdition('paused', paused), before)
 })
 
-test('a node that is cut off sends no backup until it has what the others confirmed', async () => {
+test('a partitioned node sends no backup until it has caught up', async () => {
   group.network.partition([[1, 2], [3]])
   const { replica } = group.node(1)
   await waitUntil(() => !(!replica.status.primary || replica.status.members.length > 2))
   const confirmed = await replica.submit.revise()
-  const edition = editionIn('cut-off', download(3, 'ann'))
+
+  const edition = readEdition('cut-off', download(3, 'ann'))
   await once(group.node(3).app.server, 'request')
   await turn()
   group.network.heal()
@@ -106,13 +106,13 @@ test('a node that is cut off sends no backup until it has what the others confir
   is(await edition, confirmed)
 })
 
-test('an operator can read only a few backups at once, and one that is given up frees its place', async () => {
-  const open = await Promise.all(Array.from({ length: backupsMax }, () => begin(1)))
+test('concurrent backups are limited per operator, and an abandoned backup frees its slot', async () => {
+  const open = await Promise.all(Array.from({ length: backupsMax }, () => startBackup(1)))
 
-  is((await begin(1)).resume().statusCode, 429)
+  is((await startBackup(1)).resume().statusCode, 429)
 
-  for (const each of open) each.destroy()
-  for (let status = 429; status !== 200; ) status = (await begin(1)).destroy().statusCode ?? 0
+  for (const response of open) response.destroy()
+  for (let status = 429; status !== 200; ) status = (await startBackup(1)).destroy().statusCode ?? 0
 })
 
 test('a download fails if its node dies', async () => {

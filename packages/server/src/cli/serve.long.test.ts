@@ -1,4 +1,4 @@
-// The program of a service. None of these tests needs Corosync.
+// Tests a service's CLI as a child process. None of these tests needs Corosync.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,8 +13,8 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { waitForShutdown } from './start/on-corosync.ts'
 
-const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
-const start = (...options: string[]) => spawn(process.execPath, [...process.execArgv, program, ...options])
+const script = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
+const start = (...options: string[]) => spawn(process.execPath, [...process.execArgv, script, ...options])
 
 async function run(...options: string[]): Promise<readonly [code: number, output: string]> {
   const child = start(...options)
@@ -24,14 +24,14 @@ async function run(...options: string[]): Promise<readonly [code: number, output
   return [code, output.join('')]
 }
 
-test('a wrong command line is reported before anything is opened', async () => {
+test('an invalid command line is reported before anything is opened', async () => {
   const cases = [
     [['--help'], 0, /--group.*--port.*--storage.*--insecure.*--operator.*--dev/s],
     [['--dev', '--operator', 'x'], 2, /'--dev' cannot be used with option '--operator/],
     [['--tls-cert', 'x'], 2, /^--tls-cert and --tls-key must be given together/],
     // The message is one line without a stack trace.
     [['--tls-cert', '/nowhere', '--tls-key', '/nowhere'], 1, /^Cannot use certificate \/nowhere[^\n]*\n$/],
-    // The name is invalid, so that the program fails even if a Corosync runs on this host.
+    // The name is invalid, so that the process fails even if Corosync runs on this host.
     [['--group', 'x'.repeat(200)], 1, /^[^\n]+\n$/],
     // The verbs would ignore these options, and act on another group.
     [['--group', 'other', 'force', '--missing', '3'], 2, /^--group is an option for running a node/],
@@ -39,38 +39,41 @@ test('a wrong command line is reported before anything is opened', async () => {
     [['--storage', ''], 2, /^--storage is empty/],
   ] as const
 
-  const ended = await Promise.all(cases.map(([options]) => run(...options)))
+  const results = await Promise.all(cases.map(([options]) => run(...options)))
 
-  for (const [place, [options, expected, message]] of cases.entries()) {
-    const [code, output] = ended[place] ?? []
+  for (const [index, [options, expected, message]] of cases.entries()) {
+    const [code, output] = results[index] ?? []
     is(code, expected, `${options.join(' ')}: ${output}`)
     match(output ?? '', message)
   }
 })
 
-test('--dev runs three nodes without Corosync, and answers waiting clients when it ends', async () => {
+test('--dev runs three nodes without Corosync, and responds to waiting clients on shutdown', async () => {
   const child = start('--dev', '--port', '0')
   const urls: string[] = []
   for await (const line of createInterface(child.stdout)) {
     const [, url] = / listens on (.*)/.exec(line) ?? []
     if (url !== undefined && urls.push(url) === 3) break
   }
+
   const headers = { 'content-type': 'application/json' }
   is((await fetch(`${urls[0]}/value`, { method: 'POST', headers, body: '{"by":0}' })).status, 200)
   is(/koffi|libcpg/.test(readFileSync(`/proc/${child.pid}/maps`, 'utf8')), false)
 
-  const waits = fetch(`${urls[1]}/queries/counted?holdMs=50000`, { headers })
+  const longPoll = fetch(`${urls[1]}/queries/counted?holdMs=50000`, { headers })
   // The request has arrived once the node reports it.
   await waitUntil(async () => /quorate_polls 1/.test(await (await fetch(`${urls[1]}/metrics`)).text()))
+
   const exit = once(child, 'exit')
   child.kill('SIGTERM')
   // A second signal must not interrupt the shutdown: npm, timeout(1) and a terminal may each send one.
   child.kill('SIGTERM')
-  equal(await (await waits).json(), { result: { value: 0 } })
+
+  equal(await (await longPoll).json(), { result: { value: 0 } })
   equal(await exit, [0, null])
 })
 
-test('--dev prints a token that proves who the client is, and routes get the options that their service added', async () => {
+test("--dev prints a token that authenticates the client, and routes get their service's custom options", async () => {
   const child = start('--dev', '--port', '0', '--greeting', 'Good morning')
   let [url, token]: (string | undefined)[] = []
   let printed = ''
@@ -84,13 +87,14 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   match(printed, `curl -H "authorization: Bearer ${token}" ${url}/greeting`)
 
   const service = { greeting: 'Good morning', dev: true }
-  const ask = async (headers: Record<string, string>) => (await fetch(`${url}/greeting`, { headers })).json()
+  const fetchGreeting = async (headers: Record<string, string>) =>
+    (await fetch(`${url}/greeting`, { headers })).json()
   const developer = { name: 'developer', role: 'operator', prefixes: null, isProven: true }
-  equal(await ask({ authorization: `Bearer ${token}` }), { ...service, identity: developer })
+  equal(await fetchGreeting({ authorization: `Bearer ${token}` }), { ...service, identity: developer })
 
   const anybody = { name: 'anybody', role: 'operator', prefixes: null, isProven: false }
-  equal(await ask({}), { ...service, identity: anybody })
-  equal(await ask({ authorization: 'Bearer old' }), { ...service, identity: anybody })
+  equal(await fetchGreeting({}), { ...service, identity: anybody })
+  equal(await fetchGreeting({ authorization: 'Bearer old' }), { ...service, identity: anybody })
 
   const exit = once(child, 'exit')
   child.kill('SIGTERM')
@@ -103,25 +107,26 @@ test('--dev stops its nodes and exits if its start fails after they are open', a
   match(output, /Node 3 listens on .*The examples have failed/s)
 })
 
-test('a replica that stops while the program is still starting makes the program fail', async () => {
+test('the process fails if its replica stops during startup', async () => {
   const ended = new QuorateError('StorageFailed', 'The disk is full')
-
   const replica = { status: { ended }, on: () => () => {} } as unknown as Replica
 
   is(await waitForShutdown(replica, new AbortController().signal).catch((error) => error), ended)
 })
 
-test('a signal that arrives while the program is still starting ends it', async () => {
+test('a signal during startup stops the process', async () => {
   const replica = { status: { ended: null }, on: () => () => {} } as unknown as Replica
   await waitForShutdown(replica, AbortSignal.abort())
 })
 
 test('the error for a port that is in use says what to do', async () => {
   const { port, other } = await occupyPort()
+
   equal(await run('--dev', '--port', `${port}`), [
     1,
     `Port ${port} is already in use. Choose another one with --port\n`,
   ])
+
   other.close()
 })
 

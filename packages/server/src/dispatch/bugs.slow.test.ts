@@ -1,4 +1,4 @@
-// Bugs in the code of a service: each has its own code and its true outcome.
+// Tests that each kind of bug in a service is reported with its own error code and the correct outcome.
 
 import { once } from 'node:events'
 import { connect as connectTcp } from 'node:net'
@@ -74,12 +74,12 @@ for (const showsBugs of [false, true]) {
       calls.map(([, code]) => `${code} unapplied`),
     )
 
-    const told = errors.map(({ message, details }) => `${message} ${details['stack']}`)
-    for (const place of [0, 3, 7]) {
-      ;(showsBugs ? match : not.match)(told[place] as string, /: secret .*secretBug/s)
+    const messages = errors.map(({ message, details }) => `${message} ${details['stack']}`)
+    for (const index of [0, 3, 7]) {
+      ;(showsBugs ? match : not.match)(messages[index] as string, /: secret .*secretBug/s)
     }
 
-    if (!showsBugs) not.match(told.join(), 'secret')
+    if (!showsBugs) not.match(messages.join(), 'secret')
     is(group.errors.length, calls.length)
     is(group.errors.filter((line) => line.includes('secretBug')).length, 3)
 
@@ -88,13 +88,13 @@ for (const showsBugs of [false, true]) {
   })
 }
 
-test('a client that hangs up causes no error in the log', async () => {
+test('a client that hangs up is not logged as an error', async () => {
   const group = await open(false)
   const { replica } = group.node(1)
-
   await Promise.all(
-    Array.from({ length: 500 }, (_, place) => replica.submit.set(`${place}`.padEnd(1000, 'x'))),
+    Array.from({ length: 500 }, (_, index) => replica.submit.set(`${index}`.padEnd(1000, 'x'))),
   )
+
   const post = (path: string, body: string, length = body.length): string =>
     `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`
   const calls = encodeFrame('["call",1,"/commands/set"]\n"a"\x1e["call",2,"/watches/rows"]')

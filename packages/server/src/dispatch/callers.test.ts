@@ -1,4 +1,4 @@
-// The caller of reducers, queries and watches, and the service's own users.
+// Tests the caller that reducers, queries and watches see, and users whom the service authenticates itself.
 
 import { connect } from '@quorate/client'
 import { defineMachine, isUser, Rejection } from '@quorate/core'
@@ -59,16 +59,16 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-const as = (group: DevGroup<typeof machine>, token: string) =>
+const connectAs = (group: DevGroup<typeof machine>, token: string) =>
   connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
 
-const codeOf = (call: Promise<unknown>): Promise<string> =>
+const awaitCode = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => 'done',
     ({ code }) => code,
   )
 
-test('reducers, queries and watches get the caller, and a user shares nothing with an identity of its name', async ({
+test('reducers, queries and watches get the caller, and a user is distinct from an identity of the same name', async ({
   group,
 }) => {
   const counts = new Set<number>()
@@ -77,10 +77,9 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
     ['ann', { name: 'ann', role: 'client' }],
     ['jwt-ann', { name: 'user:ann', role: 'client', claims: { org: 'acme' } }],
   ] as const) {
-    await using client = as(group, token)
+    await using client = connectAs(group, token)
     const forged = [{ name: 'root', role: 'operator' }, 'who', null]
     const { caller, count } = await client.submit.who(forged, { idempotencyKey: 'same' })
-
     counts.add(count)
 
     is(isUser(caller), token === 'jwt-ann')
@@ -97,7 +96,7 @@ test('reducers, queries and watches get the caller, and a user shares nothing wi
   equal((await group.node(2).replica.submit.who(0)).caller, null)
 })
 
-test('a user reaches no route outside of the definition, through any adapter', async ({ group }) => {
+test('a user cannot reach routes outside the service definition through any adapter', async ({ group }) => {
   const { app } = group.node(1)
   const headers = { authorization: 'Bearer jwt-ann' }
   const paths = app.swagger().paths as Record<string, Record<string, { security?: unknown[] }>>
@@ -109,9 +108,9 @@ test('a user reaches no route outside of the definition, through any adapter', a
       if (security?.length === 0 || path.startsWith('/watches/')) continue
       const method = verb.toUpperCase() as 'GET'
       const url = path.replace(/\{.*?\}/g, '1')
-      const alone = await app.inject({ method, url, headers })
+      const response = await app.inject({ method, url, headers })
       const [status] = await socket.call(url, { token: 'jwt-ann' })
-      if (alone.statusCode !== 401 || ![401, 404].includes(status)) admitted.push(path)
+      if (response.statusCode !== 401 || ![401, 404].includes(status)) admitted.push(path)
     }
   }
 
@@ -124,13 +123,16 @@ test('a user reaches no route outside of the definition, through any adapter', a
     '/queries/me',
   ])
 
-  await using user = as(group, 'jwt-ann')
-  equal([await codeOf(user.submit.reset()), await codeOf(user.query.count())], ['forbidden', 'not-for-you'])
+  await using user = connectAs(group, 'jwt-ann')
+  equal(
+    [await awaitCode(user.submit.reset()), await awaitCode(user.query.count())],
+    ['forbidden', 'not-for-you'],
+  )
 })
 
 test('an open query admits identities with prefixes', async ({ group }) => {
-  await using team = as(group, 'team')
-  equal([await codeOf(team.query.me()), await codeOf(team.query.count())], ['done', 'forbidden'])
+  await using team = connectAs(group, 'team')
+  equal([await awaitCode(team.query.me()), await awaitCode(team.query.count())], ['done', 'forbidden'])
 })
 
 test('a bug in authenticate admits nobody, and is not reported as a wrong token', async ({ group }) => {
@@ -139,17 +141,17 @@ test('a bug in authenticate admits nobody, and is not reported as a wrong token'
     ['bug', 'authenticate-failed'],
     ['nameless', 'authenticate-failed'],
   ] as const) {
-    await using client = as(group, token)
-    is(await codeOf(client.query.me()), code)
+    await using client = connectAs(group, token)
+    is(await awaitCode(client.query.me()), code)
   }
 })
 
 test("a watch is closed when its user's token expires", async ({ group }) => {
-  await using user = as(group, 'jwt-bob')
-
+  await using user = connectAs(group, 'jwt-bob')
   expiresAtMs = Date.now() + 3_600_000
   const watch = user.watch.me()
   await watch.next()
+
   const now = Date.now
   Date.now = () => now() + 3_600_000
   const error = await watch.next().catch((thrown) => thrown)

@@ -21,7 +21,7 @@ const machine = defineMachine({
 const define = operationsOf<typeof machine>()
 
 /** This schema ignores unknown fields, so a client can pad its input. */
-const plain = { role: 'reader', input: z.object({}), result: z.unknown() } as const
+const defaults = { role: 'reader', input: z.object({}), result: z.unknown() } as const
 const gates: (() => void)[] = []
 const block = () => new Promise<void>((open) => gates.push(open))
 const scan = { steps: 0, end: '' }
@@ -36,14 +36,14 @@ const service = defineService({
   authenticate: (name) => ({ name }),
   commands: {
     reset: 'operator',
-    slow: define.command({ ...plain, role: 'client', run: block }),
-    waiting: define.command({ ...plain, role: 'client', waits: true, run: block }),
+    slow: define.command({ ...defaults, role: 'client', run: block }),
+    waiting: define.command({ ...defaults, role: 'client', waits: true, run: block }),
   },
   queries: {
-    fast: define.query({ ...plain, run: () => 'done' }),
-    slowRead: define.query({ ...plain, run: block }),
+    fast: define.query({ ...defaults, run: () => 'done' }),
+    slowRead: define.query({ ...defaults, run: block }),
     scan: define.query({
-      ...plain,
+      ...defaults,
       async run(_, call) {
         await call.read(() => {})
         const reading = call.read(async () => {
@@ -56,7 +56,7 @@ const service = defineService({
   },
   watches: {
     quiet: define.watch({
-      ...plain,
+      ...defaults,
       open() {
         void block()
         return () => []
@@ -68,10 +68,10 @@ const service = defineService({
 const test = suite('exhaustion')
 let stage: Awaited<ReturnType<typeof deploy>>
 let url: string
-let leave: AbortController
+let disconnect: AbortController
 
-function endCalls(): void {
-  leave.abort()
+function abortCalls(): void {
+  disconnect.abort()
   for (const open of gates.splice(0)) open()
 }
 
@@ -81,10 +81,10 @@ test.before(async () => {
 })
 
 test.before.each(() => {
-  leave = new AbortController()
+  disconnect = new AbortController()
 })
 
-test.after.each(endCalls)
+test.after.each(abortCalls)
 test.after(() => stage.group.close())
 
 interface Attack {
@@ -94,20 +94,22 @@ interface Attack {
   readonly holdMs?: number
 }
 
-/** Each sends a call on a new connection, which stays open until `endCalls`. It returns the status. */
+/**
+ * Each sender makes a call on a new connection, which stays open until `abortCalls`, and returns the status.
+ */
 const senders = {
   async http({ path, holdMs, ...call }: Attack): Promise<number> {
-    const { signal } = leave
+    const { signal } = disconnect
     const sent = post({ ...call, url, path: holdMs ? `${path}?holdMs=${holdMs}` : path }, signal)
     const response = await sent.catch((error) => (signal.aborted ? null : Promise.reject(error)))
 
-    // fetch closes a response that has become garbage.
+    // Keep a reference, because fetch closes a response when it is garbage-collected.
     signal.addEventListener('abort', () => response)
     return response?.status ?? 0
   },
   async webSocket({ path, token, input, holdMs }: Attack): Promise<number> {
     const socket = await RawSocket.open(url)
-    leave.signal.addEventListener('abort', () => socket.webSocket.terminate())
+    disconnect.signal.addEventListener('abort', () => socket.webSocket.terminate())
     return (await socket.begin(path, { token, body: JSON.stringify(input), options: { holdMs } })).status
   },
 }
@@ -129,7 +131,7 @@ const longCalls = [
 
 for (const adapter of ['http', 'webSocket'] as const) {
   const send = senders[adapter]
-  const ask = (token: string, input: object) =>
+  const queryFast = (token: string, input: object) =>
     adapters[adapter]({ url, path: '/queries/fast', token, input })
 
   for (const call of longCalls) {
@@ -147,45 +149,47 @@ for (const adapter of ['http', 'webSocket'] as const) {
       const grownMb = measureHeapMb() - beforeMb
       ok(grownMb < 64, `${grownMb} MB`)
       equal(
-        [await ask('ann', padded), await ask('ann', {}), await ask('reader', padded)],
+        [await queryFast('ann', padded), await queryFast('ann', {}), await queryFast('reader', padded)],
         ['overloaded unapplied', 'done', 'done'],
       )
 
-      endCalls()
-      await waitUntil(async () => (await ask('ann', padded)) === 'done')
+      abortCalls()
+      await waitUntil(async () => (await queryFast('ann', padded)) === 'done')
     })
   }
 
-  test(`${adapter}: a long read stops when its client leaves, even if it is the second of its call`, async () => {
+  test(`${adapter}: a long read stops when its client disconnects, even if it is the call's second read`, async () => {
     Object.assign(scan, { steps: 0, end: '' })
     void send({ path: '/queries/scan', token: 'reader', input: {} })
     await waitUntil(() => scan.steps > 0)
-    endCalls()
+
+    abortCalls()
     await waitUntil(() => scan.end !== '')
 
     is(scan.end, 'cancelled')
   })
 }
 
-for (const [title, nameOf] of [
+for (const [title, tokenFor] of [
   ['users', (count: number) => `user${count}`],
   ['one identity', () => 'reader'],
 ] as const) {
   test(`the slow calls of ${title} on many WebSockets leave an operator room for concurrent calls`, async () => {
     const path = '/queries/slowRead'
     const input = { padding: 'x'.repeat(60_000) }
-    for (let count = 0; count < 80; count++) void senders.webSocket({ path, token: nameOf(count), input })
+    for (let count = 0; count < 80; count++) void senders.webSocket({ path, token: tokenFor(count), input })
     await waitUntil(() => gates.length === 80)
+
     using socket = await RawSocket.open(url)
     for (let count = 0; count < 10; count++) void socket.begin(path, { token: 'operator', body: '{}' })
     await waitUntil(() => gates.length === 90)
   })
 }
 
-test('all users together add only a few rejections to the audit, and hide no others', async () => {
+test('all users share a small audit quota for rejections, so that they cannot hide other rejections', async () => {
   const countLines = (): number => stage.audit.filter(({ status }) => status === 403).length
-
   const call = { url, path: '/commands/reset' }
+
   for (const send of Object.values(adapters)) {
     for (let count = 0; count < 15; count++) is(await send({ ...call, token: `user${count}` }), 'forbidden')
   }

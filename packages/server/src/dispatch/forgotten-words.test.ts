@@ -23,30 +23,30 @@ const machine = defineMachine({
 })
 
 const define = operationsOf<typeof machine>()
-const shape = { role: 'client', input: z.void(), result: z.unknown() } as const
+const defaults = { role: 'client', input: z.void(), result: z.unknown() } as const
 
 const service = defineService({
   machine,
   commands: {
     unthrown: 'client',
     returned: 'client',
-    unawaited: define.command({ ...shape, run: (_, call) => void call.submit.rejected() }),
+    unawaited: define.command({ ...defaults, run: (_, call) => void call.submit.rejected() }),
     unawaitedAndSlow: define.command({
-      ...shape,
+      ...defaults,
       async run(_, call) {
         void call.submit.rejected()
         for (const _ of [1, 2]) await call.node.submit.rejected().catch(() => {})
       },
     }),
     unawaitedAndFailing: define.command({
-      ...shape,
+      ...defaults,
       run(_, call) {
         void call.submit.rejected()
         throw new Rejection('other')
       },
     }),
-    caught: define.command({ ...shape, run: (_, call) => call.submit.rejected().catch(() => {}) }),
-    returnedByOperation: define.command({ ...shape, run: () => new RequestError(403, 'forbidden', 'No') }),
+    caught: define.command({ ...defaults, run: (_, call) => call.submit.rejected().catch(() => {}) }),
+    returnedByOperation: define.command({ ...defaults, run: () => new RequestError(403, 'forbidden', 'No') }),
   },
   queries: { returnedByQuery: () => new Rejection('no') },
 })
@@ -55,7 +55,7 @@ test('a call fails if its code forgets to throw or to await a rejection', async 
   await using group = await DevGroup.open(service, { log: null, limits: patientLimits })
   await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
 
-  const codeOf = (call: Promise<unknown>) =>
+  const awaitCode = (call: Promise<unknown>) =>
     call.then(
       () => 'success',
       ({ code }) => code,
@@ -63,14 +63,14 @@ test('a call fails if its code forgets to throw or to await a rejection', async 
 
   equal(
     {
-      unthrown: await codeOf(client.submit.unthrown()),
-      returned: await codeOf(client.submit.returned()),
-      returnedByOperation: await codeOf(client.submit.returnedByOperation()),
-      returnedByQuery: await codeOf(client.query.returnedByQuery()),
-      unawaitedAndFailing: await codeOf(client.submit.unawaitedAndFailing()),
-      unawaitedAndSlow: await codeOf(client.submit.unawaitedAndSlow()),
-      caught: await codeOf(client.submit.caught()),
-      unawaited: await codeOf(client.submit.unawaited()),
+      unthrown: await awaitCode(client.submit.unthrown()),
+      returned: await awaitCode(client.submit.returned()),
+      returnedByOperation: await awaitCode(client.submit.returnedByOperation()),
+      returnedByQuery: await awaitCode(client.query.returnedByQuery()),
+      unawaitedAndFailing: await awaitCode(client.submit.unawaitedAndFailing()),
+      unawaitedAndSlow: await awaitCode(client.submit.unawaitedAndSlow()),
+      caught: await awaitCode(client.submit.caught()),
+      unawaited: await awaitCode(client.submit.unawaited()),
     },
     {
       unthrown: 'no',

@@ -1,5 +1,5 @@
-// The guarantees of every call, for both forms of an operation and each adapter: alone, combined, and during
-// an upgrade.
+// Tests the guarantees that every call has, for the short and long form of an operation and through each
+// adapter. The service runs alone, combined with others, and during an upgrade.
 
 import { randomUUID } from 'node:crypto'
 import { connect } from '@quorate/client'
@@ -24,17 +24,17 @@ import {
 
 const holdMs = 50_000
 
-/** Reads a stream until it has this text, and then a position. */
+/** Reads a stream until it contains `text` and ends with a position event. */
 async function readUntil(
   { body }: { readonly body: AsyncIterable<Uint8Array> },
   text: string,
 ): Promise<string> {
-  let read = ''
+  let received = ''
   for await (const part of body) {
-    read += Buffer.from(part)
-    if (read.includes(text) && read.endsWith('event: position\ndata: {}\n\n')) break
+    received += Buffer.from(part)
+    if (received.includes(text) && received.endsWith('event: position\ndata: {}\n\n')) break
   }
-  return read
+  return received
 }
 
 for (const [title, [first, next]] of Object.entries(deployments)) {
@@ -68,7 +68,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       const pay = `/commands/bank/pay${form}`
       const balance = `/queries/bank/balance${form}`
 
-      test(`${adapter} ${pay}: permissions`, async () => {
+      test(`${adapter} ${pay}: roles and prefixes are enforced`, async () => {
         const account = randomUUID()
 
         for (const [token, code] of [
@@ -81,12 +81,13 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         }
         is(await call(balance, { account }, { token: 'tenant' }), 'forbidden')
         is(await call(`/commands/bank/claim${form}`, undefined, { token: 'tenant' }), 'forbidden')
+
         equal(await call(pay, { account, amount: 1 }, { token: 'user-1' }), { cents: 100 })
         equal(await call(pay, { account: `own/${account}`, amount: 1 }, { token: 'tenant' }), { cents: 100 })
         equal(await call(balance, { account }, { token: 'reader' }), { cents: 100 })
       })
 
-      test(`${adapter} ${pay}: one parse, whoever calls`, async () => {
+      test(`${adapter} ${pay}: the input is parsed once, regardless of the caller`, async () => {
         for (const token of ['client', 'tenant', 'operator']) {
           seen.parses = 0
           equal(await call(pay, { account: `own/${randomUUID()}`, amount: 5 }, { token }), { cents: 500 })
@@ -97,7 +98,6 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       test(`${adapter} ${pay}: a retry at any node gets the first outcome`, async () => {
         const account = randomUUID()
         const key = randomUUID()
-
         const rejectedKey = randomUUID()
 
         for (const nodeid of [1, 2, 1]) {
@@ -107,10 +107,9 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         is(await call(pay, { account, amount: 6 }, { key }), 'key-reused unknown')
       })
 
-      test(`${adapter} ${pay}: only a call that has changed nothing is unapplied`, async () => {
+      test(`${adapter} ${pay}: only a call that changed nothing is unapplied`, async () => {
         for (const isKeyed of [false, true]) {
           const account = randomUUID()
-
           const payOnce = (amount: number) =>
             call(pay, { account, amount }, { key: isKeyed ? randomUUID() : '' })
 
@@ -120,7 +119,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         }
       })
 
-      test(`${adapter} ${pay}: the audit has the actions and rejections of operators`, async () => {
+      test(`${adapter} ${pay}: the audit log records operators' actions and rejections`, async () => {
         const account = randomUUID()
 
         stage.audit.length = 0
@@ -134,15 +133,14 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       })
     }
 
-    test(`${adapter}: a call that has failed submits nothing later`, async () => {
+    test(`${adapter}: a failed call cannot submit a command later`, async () => {
       const account = randomUUID()
       match(`${await call('/commands/bank/giveUp', { account, amount: 1 })}`, 'too-slow')
       is(await seen.payLate().catch(({ code }) => code), 'Aborted')
     })
 
-    test(`${adapter}: a second command is not submitted, and the failure does not deny the first`, async () => {
+    test(`${adapter}: a second command fails, without reporting the first as unapplied`, async () => {
       const account = randomUUID()
-
       const payments = [1, 2].map((amount) => ({ account, amount }))
 
       for (const nodeid of [1, 2]) {
@@ -199,9 +197,10 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       await using client = connectTo(1)
       await using other = connectTo(2)
       const keys = [randomUUID(), randomUUID(), randomUUID()]
-      const claim = (through: typeof client, idempotencyKey: string, ms = holdMs) =>
-        through.submit[`claim${form}`](undefined, { holdMs: ms, idempotencyKey }).catch(({ code }) => code)
-      const claims = Promise.all(keys.map((key, place) => claim(place === 0 ? other : client, key)))
+      const claim = (connection: typeof client, idempotencyKey: string, ms = holdMs) =>
+        connection.submit[`claim${form}`](undefined, { holdMs: ms, idempotencyKey }).catch(({ code }) => code)
+
+      const claims = Promise.all(keys.map((key, index) => claim(index === 0 ? other : client, key)))
       await untilPolls(2)
       for (const task of 'abc') await other.submit.post(task)
       equal((await claims).toSorted(), ['a', 'b', 'c'])
@@ -209,12 +208,13 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
       const key = randomUUID()
       is(await claim(client, key, 20), 'empty')
+
       await client.submit.post('d')
       is(await claim(other, key, 20), 'empty', 'A late copy must not take a task')
       is(await claim(client, randomUUID()), 'd')
     })
 
-    test(`claim${form}: a client that has left takes nothing, and a wait ends before the deadline`, async () => {
+    test(`claim${form}: a disconnected client claims nothing, and a long poll returns before its deadline`, async () => {
       await using client = connectTo(1)
       const call = {
         url: stage.group.url(1),
@@ -222,12 +222,12 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         token: 'client',
       }
 
-      const leave = new AbortController()
-      const left = post(call, leave.signal).catch(({ name }) => name)
+      const controller = new AbortController()
+      const aborted = post(call, controller.signal).catch(({ name }) => name)
 
       await untilPolls(1)
-      leave.abort()
-      is(await left, 'AbortError')
+      controller.abort()
+      is(await aborted, 'AbortError')
 
       await untilPolls(0)
       await client.submit.post('e')
@@ -244,8 +244,8 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     const url = stage.group.url(1)
     const { paths = {} } = stage.group.node(1).app.swagger()
 
-    for (const path of Object.keys(paths).filter((each) =>
-      /^\/(commands|queries|watches|events)/.test(each),
+    for (const path of Object.keys(paths).filter((route) =>
+      /^\/(commands|queries|watches|events)/.test(route),
     )) {
       const isOwn = /\/bank\b|admin\/time$/.test(path)
       const call = { url, path, token: 'user-1', input: 7 }
@@ -263,7 +263,6 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
     const expectVersion = async (version: number): Promise<void> => {
       while ((await paid.next()).value !== `version ${version}`);
-
       is(await client.query.context(), version)
 
       await client.submit.pay({ account: 'topic', amount: 1 })
@@ -283,12 +282,12 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     await expectVersion(1)
 
     if (next === undefined) return
+
     const call = {
       url: stage.group.url(1),
       path: `/queries/bank/isEmptied?holdMs=${holdMs}`,
       token: 'user-1',
     }
-
     const waiting = adapters.http(call)
     await untilPolls(1)
     for (const nodeid of [2, 3]) await stage.upgrade(nodeid)
@@ -305,10 +304,10 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
 
 const test = suite('users')
 
-test("an open node admits no user's token as an operator, and no service sees a token of the group", async () => {
+test("an insecure node does not treat a user as an operator, and no service sees the group's tokens", async () => {
   await using group = await DevGroup.open(combined, { log: null, limits: patientLimits })
-
   const call = (path: string, token: string) => adapters.http({ url: group.url(1), path, token })
+
   is(await call('/queries/bank/context', 'expired'), 'unauthorized')
   is(await call('/queries/vault/size', 'user-1'), 'unauthorized')
 
@@ -318,7 +317,7 @@ test("an open node admits no user's token as an operator, and no service sees a 
   not.ok(seen.tokens.has(token))
 })
 
-test('users of two services who have the same name share no idempotency keys', async () => {
+test('users of two services do not share idempotency keys, even if they have the same name', async () => {
   await using group = await DevGroup.open(combined, { log: null, limits: patientLimits })
   for (const [part, token] of [
     ['bank', 'user-1'],

@@ -1,4 +1,5 @@
-// One service with each operation in both forms, the ways to run it, and the ways to call it.
+// A bank service that defines each operation in its short and its long form, along with the deployments that
+// run it and the adapters that call it.
 
 import { randomUUID } from 'node:crypto'
 import { text } from 'node:stream/consumers'
@@ -18,7 +19,7 @@ import {
   type ServiceNode,
 } from '../index.ts'
 
-/** How often the schema of a payment has run, and the tokens that `authenticate` has received. */
+/** Records how often a payment was parsed, and which tokens `authenticate` received. */
 export const seen = { parses: 0, tokens: new Set<string>(), payLate: async (): Promise<unknown> => null }
 
 const payment = z.object({
@@ -48,6 +49,7 @@ const machine = defineMachine({
       const cents = (accounts.get(account)?.cents ?? 0) + amount
       if (cents < 0) throw ctx.rejection('overdrawn')
       if (amount === 1_300) throw new Error('A bug')
+
       accounts.set(account, { cents, pin: 1234 })
       ctx.emit(account)
       return { cents, pin: 1234 }
@@ -74,7 +76,7 @@ const owner = z.object({ account: z.string() })
 export const setUp: number[] = []
 
 /** Everything in which two versions differ, although they declare the same names. */
-const ofVersion = (version: number) => ({
+const versionHooks = (version: number) => ({
   authenticate(token: string) {
     seen.tokens.add(token)
     return token === `user-${version}` ? { name: 'eve' } : null
@@ -91,7 +93,7 @@ export const bank = defineService({
   machine,
   namespace: 'bank',
   prefixKinds: ['accounts'],
-  ...ofVersion(1),
+  ...versionHooks(1),
   commands: {
     post: 'client',
     pay: paying,
@@ -112,8 +114,8 @@ export const bank = defineService({
       role: 'client',
       input: payment,
       result: z.void(),
-      run(given, call) {
-        seen.payLate = async () => call.submit.pay(given)
+      run(input, call) {
+        seen.payLate = async () => call.submit.pay(input)
         throw new Rejection('too-slow', 'A part of the operation still runs')
       },
     }),
@@ -123,7 +125,7 @@ export const bank = defineService({
       result: z.array(z.int()),
       async run(payments, call) {
         const cents: number[] = []
-        for (const each of payments) cents.push((await call.submit.pay(each)).cents)
+        for (const input of payments) cents.push((await call.submit.pay(input)).cents)
         return cents
       },
     }),
@@ -184,7 +186,12 @@ const nextMachine = defineMachine({
   migrate: (old) => ({ ...old, tasks: [...old.tasks] }),
 })
 
-const nextBank = defineService({ ...bank.definition, machine: nextMachine, previous: bank, ...ofVersion(2) })
+const nextBank = defineService({
+  ...bank.definition,
+  machine: nextMachine,
+  previous: bank,
+  ...versionHooks(2),
+})
 
 const vault = defineService({
   machine,
@@ -207,7 +214,7 @@ const nextCombined = combineServices({
   parts: { ...combined.parts, bank: nextBank },
 })
 
-/** The first version of a group, and the one that its node 1 has. */
+/** The version that a group starts with, and the version that node 1 is upgraded to. */
 export const deployments: Readonly<Record<string, readonly [first: Service, next?: Service]>> = {
   alone: [bank],
   combined: [combined],
@@ -228,8 +235,8 @@ export async function deploy(first: Service, next?: Service) {
   for (const role of ['reader', 'client', 'operator'] as const) {
     await group.createToken(role, { role, token: role })
   }
-
   await group.createToken('tenant', { role: 'client', token: 'tenant', prefixes: { accounts: ['own/'] } })
+
   const upgrade = async (nodeid: number): Promise<void> => {
     await group.crash(nodeid)
     await group.restart(nodeid, next)
@@ -265,13 +272,13 @@ function summarize(json: string): unknown {
   return error === undefined ? result : `${error.code} ${error.outcome ?? ''}`.trim()
 }
 
-/** Each sends a command or a query once. */
+/** Each adapter sends a command or query once, without retries. */
 export const adapters = {
   http: async (call: RawCall) => summarize(await (await post(call)).text()),
   webSocket: async (call: RawCall) => summarize(await text((await openers.webSocket(call)).body)),
 }
 
-/** Each returns a response that has started. */
+/** Each opener resolves as soon as the response starts, so that its body can be streamed. */
 export const openers = {
   async http(call: RawCall) {
     const { status, body } = await post(call)

@@ -1,4 +1,4 @@
-// Code of a service that is easy to get wrong must not apply a command twice, reveal a name, or stop a node.
+// Common mistakes in service code must not apply a command twice, reveal a name, or crash a node.
 
 import { connect } from '@quorate/client'
 import { declareEvents, defineMachine, QuorateError, Table } from '@quorate/core'
@@ -89,11 +89,11 @@ const till = defineService({
 
 const next = defineMachine({ ...machine.definition, version: 2, previous: machine })
 const options = { log: null, limits: patientLimits }
-const patient = { responseTimeoutMs: 60_000 }
+const longTimeout = { responseTimeoutMs: 60_000 }
 
 test('a retry that takes another branch, or a call that expires halfway, applies nothing twice', async () => {
   await using group = await DevGroup.open(till, options)
-  await using client = connect<typeof till>(group.url(1), patient)
+  await using client = connect<typeof till>(group.url(1), longTimeout)
   const branch = () => client.submit.branch(1, { idempotencyKey: 'k' })
 
   await branch()
@@ -109,10 +109,9 @@ test('a retry that takes another branch, or a call that expires halfway, applies
   )
 })
 
-test('the cursor of a full page names no skipped row', async () => {
+test('the cursor of a full page does not reveal a skipped row', async () => {
   await using group = await DevGroup.open(till, options)
-
-  await using client = connect<typeof till>(group.url(1), patient)
+  await using client = connect<typeof till>(group.url(1), longTimeout)
 
   equal(await client.query.rows({ limit: 1 }), { items: ['a'], cursor: 'a' })
 })
@@ -135,7 +134,7 @@ test('a version that would bypass a schema, lose its routes or admit everybody i
   throws(() => defineService({ machine, commands: { open } }), /must be a role/)
 })
 
-test('an upgraded node finds old parts, keeps old methods, and fails at its start if its metrics clash', async () => {
+test('an upgraded node finds old parts, keeps old methods, and fails to start if its metrics clash', async () => {
   const user = defineService({
     machine: defineMachine({ ...machine.definition, version: 1 }),
     setup: (node) => node.findPart(machine),
@@ -166,7 +165,8 @@ test('the rejected promise of a deferred function is logged', async () => {
     ...options,
     log: pino({}, { write: (line) => lines.push(line) }),
   })
-  await using client = connect<typeof till>(group.url(1), patient)
+  await using client = connect<typeof till>(group.url(1), longTimeout)
+
   for await (const _ of client.watch.careless()) {
     await client.submit.branch(1)
     break

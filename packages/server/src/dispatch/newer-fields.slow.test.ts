@@ -14,7 +14,7 @@ import { adapters } from './guarantees.test-support.ts'
 const oldInput = z.object({ value: z.string() })
 const newInput = oldInput.extend({ expect: z.string().optional(), at: z.date().optional() })
 
-const one = defineMachine({
+const v1 = defineMachine({
   name: 'register',
   version: 1,
   initial: () => ({ value: 'first' }),
@@ -22,10 +22,10 @@ const one = defineMachine({
   reducers: { put: (state, { value }) => (state.value = value) },
 })
 
-const two = defineMachine({
+const v2 = defineMachine({
   name: 'register',
   version: 2,
-  previous: one,
+  previous: v1,
   initial: () => ({ value: 'first' }),
   inputs: { put: newInput },
   reducers: {
@@ -37,13 +37,13 @@ const two = defineMachine({
 })
 
 const older = defineService({
-  machine: one,
+  machine: v1,
   commands: { put: 'client' },
   queries: { get: query(oldInput, ({ value }) => value) },
 })
 
 const newer = defineService({
-  machine: two,
+  machine: v2,
   previous: older,
   commands: { put: 'client' },
   queries: { get: query(newInput, ({ value }) => value) },
@@ -78,6 +78,7 @@ test('no adapter lets the old version ignore a field that only the new version k
   await upgrade(2)
   await upgrade(3)
   await waitUntil(() => group.node(1).replica.version === 2, 'the switch')
+
   for (const [adapter, send] of Object.entries(adapters)) {
     await send({
       url,

@@ -1,4 +1,5 @@
-// Operations that wait, page and stream, as a user of `defineService` and `connect` writes them.
+// Tests operations that wait, paginate and stream, written the way a user of `defineService` and `connect`
+// would.
 
 import type { Stream } from '@quorate/client'
 import { type Connection, connect, type Page } from '@quorate/client'
@@ -46,7 +47,7 @@ const machine = defineMachine({
 
 /** The keys that `until` has looked up, the watches that have opened and closed, and the nodes' log. */
 const seen = { selects: [] as string[], opened: [] as string[], closed: [] as string[], log: '' }
-const count = (list: readonly string[], item: string): number => list.filter((each) => each === item).length
+const count = (list: readonly string[], item: string): number => list.filter((entry) => entry === item).length
 
 const deliveries = { started: 0, mayFinish: false }
 
@@ -109,7 +110,7 @@ const watches = {
       return ({ letters }) => {
         const found = [...call.scope('keys').list(letters, { prefix, cursor: after })]
         after = found.at(-1)?.[0] ?? after
-        return found.map(([, each]) => each)
+        return found.map(([, row]) => row)
       }
     },
   }),
@@ -183,7 +184,7 @@ test.after(async ({ group, client }) => {
   await group.close()
 })
 
-const errorOf = (call: Promise<unknown>): Promise<{ readonly code?: string }> =>
+const catchError = (call: Promise<unknown>): Promise<{ readonly code?: string }> =>
   call.then(
     () => ({}),
     (error) => error,
@@ -215,8 +216,8 @@ test('commands, queries, lists and watches have the types and only the fields of
   const listed = await toArray(client.list.letters({ prefix: 'typed' }))
   const tail = client.watch.tail({ prefix: 'typed' })
   const { value: watched } = await tail.next()
-
   await tail.return()
+
   const expected = { key: 'typed', text: '' }
   equal([sent, received, listed, watched], [{ sent: 1, node: 1 }, expected, [expected], expected])
 
@@ -225,23 +226,24 @@ test('commands, queries, lists and watches have the types and only the fields of
   true satisfies Same<typeof listed, (typeof expected)[]>
   true satisfies Same<typeof tail, Stream<typeof expected>>
   true satisfies Same<keyof typeof client.list, 'letters'>
+
   // @ts-expect-error The input is a string.
-  is((await errorOf(client.submit.send(7))).code, 'bad-request')
+  is((await catchError(client.submit.send(7))).code, 'bad-request')
 })
 
 test('a wrong result and an error in a query or feed have their own codes', async ({ client }) => {
   is(await client.query.half(4), 2)
-  is((await errorOf(client.query.half(-1))).code, 'query-failed')
-  is((await errorOf(client.watch.probe('bad-feed').next())).code, 'query-failed')
-  is((await errorOf(client.query.half(3))).code, 'bad-result')
-  is((await errorOf(client.watch.probe('bad-value').next())).code, 'bad-result')
+  is((await catchError(client.query.half(-1))).code, 'query-failed')
+  is((await catchError(client.watch.probe('bad-feed').next())).code, 'query-failed')
+  is((await catchError(client.query.half(3))).code, 'bad-result')
+  is((await catchError(client.watch.probe('bad-value').next())).code, 'bad-result')
 })
 
-test('until wakes only for a change of what it has read', async ({ client }) => {
+test('until wakes only when the data that it read changes', async ({ client }) => {
   const [a, b] = ['a', 'b'].map((key) => client.query.receive({ key }, { holdMs }))
-
   await waitUntil(() => seen.selects.includes('a') && seen.selects.includes('b'))
   const before = count(seen.selects, 'a')
+
   await client.submit.send('other')
   await client.submit.post(['b'])
   is((await b)?.key, 'b')
@@ -257,6 +259,7 @@ test('until returns the current value after holdMs, and without holdMs', async (
   seen.selects.length = 0
   is(await client.query.receive({ key: 'never' }), undefined)
   equal(await (await post(`${group.url(1)}/queries/mail/receive`, { key: 'never' })).json(), {})
+
   // A call that has waited selects more than once.
   is(count(seen.selects, 'never'), 2)
 })
@@ -280,7 +283,6 @@ test('a page respects the limit, omits skipped entries, and has no cursor if not
 
 test('a page of long items has fewer than the limit', async ({ client }) => {
   const keys = ['long/1', 'long/2', 'long/3']
-
   await client.submit.post(keys)
   const page = await client.query.letters({ prefix: 'long/' })
 
@@ -304,7 +306,7 @@ test('a feed learns which rows have changed since its last call', async ({ clien
   await changes.return()
 })
 
-test('deferred functions run when the client leaves, even if one of them throws', async ({ client }) => {
+test('deferred functions run when the client disconnects, even if one of them throws', async ({ client }) => {
   for (const mode of ['leaves', 'bad-defer']) {
     for await (const _ of client.watch.probe(mode)) {
       is(count(seen.closed, mode), 0)
@@ -312,15 +314,18 @@ test('deferred functions run when the client leaves, even if one of them throws'
     }
     await waitUntil(() => seen.closed.includes(mode))
   }
+
   match(seen.log, 'Bug in a deferred function')
 })
 
-test('deferred functions run when the client leaves during open', async ({ group }) => {
-  const leave = new AbortController()
-  const response = errorOf(post(`${group.url(1)}/watches/mail/probe`, 'slow', leave.signal))
+test('deferred functions run when the client disconnects during open', async ({ group }) => {
+  const controller = new AbortController()
+  const response = catchError(post(`${group.url(1)}/watches/mail/probe`, 'slow', controller.signal))
   await waitUntil(() => seen.opened.includes('slow'))
-  leave.abort()
+
+  controller.abort()
   await response
+
   await waitUntil(() => seen.closed.includes('slow'))
 })
 
@@ -329,7 +334,7 @@ test('deferred functions run when open throws, and the client gets the error', a
     ['bad-open', 'query-failed'],
     ['too-old', 'too-old'],
   ] as const) {
-    is((await errorOf(client.watch.probe(mode).next())).code, code)
+    is((await catchError(client.watch.probe(mode).next())).code, code)
     ok(seen.closed.includes(mode))
     is(count(seen.closed, mode), count(seen.opened, mode))
   }
@@ -352,20 +357,20 @@ test('the namespace is in each path, and a rejection is recognized with any stat
   client,
   group,
 }) => {
-  const statusOf = async (path: string, input: unknown) => (await post(group.url(1) + path, input)).status
+  const fetchStatus = async (path: string, input: unknown) => (await post(group.url(1) + path, input)).status
 
-  is(await statusOf('/queries/mail/half', 2), 200)
-  is(await statusOf('/queries/half', 2), 404)
-  is(await statusOf('/commands/mail/remove', 'nothing'), 404)
-  is(await statusOf('/commands/mail/post', []), 409)
+  is(await fetchStatus('/queries/mail/half', 2), 200)
+  is(await fetchStatus('/queries/half', 2), 404)
+  is(await fetchStatus('/commands/mail/remove', 'nothing'), 404)
+  is(await fetchStatus('/commands/mail/post', []), 409)
 
-  const error = await errorOf(client.submit.remove('nothing'))
+  const error = await catchError(client.submit.remove('nothing'))
   equal(client.isRejection(error, 'not-found') && error.data, { key: 'nothing' })
   ok(!client.isRejection(error, 'empty'))
 
-  await using lost = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
-  const missing = await errorOf(lost.submit.remove('nothing'))
-  equal([missing.code, lost.isRejection(missing)], ['no-such-route', false])
+  await using withoutNamespace = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
+  const missing = await catchError(withoutNamespace.submit.remove('nothing'))
+  equal([missing.code, withoutNamespace.isRejection(missing)], ['no-such-route', false])
 })
 
 test('concurrency limits the effects that each node performs', async ({ client, group }) => {
@@ -380,7 +385,7 @@ test('concurrency limits the effects that each node performs', async ({ client, 
   await waitUntil(() => deliveries.started === 10)
 })
 
-test('a watch with resume continues at another node, without a gap or a repetition', async ({
+test('a watch with resume continues on another node, without gaps or duplicates', async ({
   client,
   group,
 }) => {

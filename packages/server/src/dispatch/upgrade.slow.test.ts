@@ -1,4 +1,4 @@
-// A node that has the next version of a service, while its group still runs the old one.
+// Tests a node that has the next version of a service, while its group still runs the old one.
 
 import { connect, type GroupEvent } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
@@ -10,17 +10,17 @@ import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from '../service/define-service.ts'
 import { adapters } from './guarantees.test-support.ts'
 
-const one = defineMachine({
+const v1 = defineMachine({
   name: 'tally',
   version: 1,
   initial: () => ({ sum: 0 }),
   inputs: { add: z.int(), reset: z.void() },
   reducers: { add: (state, by) => (state.sum += by), reset: (state) => (state.sum = 0) },
 })
-const two = defineMachine({
+const v2 = defineMachine({
   name: 'tally',
   version: 2,
-  previous: one,
+  previous: v1,
   initial: () => ({ total: 0n }),
   migrate: ({ sum }) => ({ total: BigInt(sum) }),
   inputs: { add: z.int(), double: z.void() },
@@ -34,16 +34,16 @@ const two = defineMachine({
 })
 
 const older = defineService({
-  machine: one,
+  machine: v1,
   commands: { add: { role: 'client', inputBytesMax: 5 }, reset: 'client' },
   queries: { sum: ({ sum }) => sum },
 })
-const newer = { machine: two, commands: { add: 'client', double: 'client' } } as const
+const newer = { machine: v2, commands: { add: 'client', double: 'client' } } as const
 const queries = { sum: ({ total }: { readonly total: bigint }) => Number(total) }
 const withPrevious = defineService({ ...newer, queries, previous: older })
 const withoutPrevious = defineService({ ...newer, queries })
 
-const test = suite<{ group: DevGroup<typeof one> }>('an upgrade of a service')
+const test = suite<{ group: DevGroup<typeof v1> }>('an upgrade of a service')
 
 test.before(async (context) => {
   const group = await DevGroup.open(older, {
@@ -65,21 +65,21 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-test('an input has the limit of the running version', async ({ group }) => {
+test("the running version's input limit applies", async ({ group }) => {
   const call = { url: group.url(1), path: '/commands/add', token: 'secret', input: 1_000_000 }
   for (const send of Object.values(adapters)) is(await send(call), 'body-too-large')
 })
 
-test('a version without `previous` is refused, instead of waiting for ever', async ({ group }) => {
-  const machine = defineMachine({ ...one.definition, version: 2 })
+test('a version without `previous` is rejected instead of waiting forever', async ({ group }) => {
+  const machine = defineMachine({ ...v1.definition, version: 2 })
 
-  const error = await group.restart(3, defineService({ machine })).catch((each) => each)
+  const error = await group.restart(3, defineService({ machine })).catch((thrown) => thrown)
 
   ok(/'previous'/.test(error?.message))
 })
 
-async function status(
-  group: DevGroup<typeof one>,
+async function fetchStatus(
+  group: DevGroup<typeof v1>,
   nodeid: number,
   path: string,
   method = 'POST',
@@ -95,7 +95,7 @@ async function status(
   return response.status
 }
 
-test('the routes that every service has work meanwhile', async ({ group }) => {
+test('the built-in routes keep working during the upgrade', async ({ group }) => {
   const { app, replica } = group.node(2)
   const inputs: Record<string, object> = {
     getDrain: { node: 1 },
@@ -110,8 +110,9 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
 
   ok(queries.length > 10)
   for (const name of queries) {
-    is(await status(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
+    is(await fetchStatus(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
   }
+
   for (const path of [
     '/healthz',
     '/readyz',
@@ -120,20 +121,25 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
     '/watches/admin/status',
     '/watches/admin/log',
   ]) {
-    is(await status(group, 2, path, 'GET'), 200, path)
+    is(await fetchStatus(group, 2, path, 'GET'), 200, path)
   }
 })
 
-test('without the previous service, the node sends its callers to others', async ({ group }) => {
+test('without the previous service, a node sends its callers to other nodes', async ({ group }) => {
   for (const path of ['/commands/double', '/queries/sum', '/queries/sum?stale=true']) {
-    is(await status(group, 2, path), 503, path)
+    is(await fetchStatus(group, 2, path), 503, path)
   }
 })
 
-test('with it, the node answers as the old service, and a key survives the switch', async ({ group }) => {
+test('with the previous service, a node serves the old version, and idempotency keys survive the switch', async ({
+  group,
+}) => {
   await using client = connect<typeof withPrevious>(group.url(1), { responseTimeoutMs: 60_000 })
 
-  equal([await status(group, 1, '/commands/reset'), await status(group, 1, '/commands/double')], [200, 503])
+  equal(
+    [await fetchStatus(group, 1, '/commands/reset'), await fetchStatus(group, 1, '/commands/double')],
+    [200, 503],
+  )
 
   const add = () => client.submit.add(5, { idempotencyKey: 'k' })
   equal([await add(), await client.query.sum(undefined, { stale: true })], [5, 5])
@@ -141,7 +147,7 @@ test('with it, the node answers as the old service, and a key survives the switc
   await group.crash(3)
   await group.restart(3, withPrevious)
   equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
-  is(await status(group, 1, '/commands/reset'), 404)
+  is(await fetchStatus(group, 1, '/commands/reset'), 404)
 
   const events: GroupEvent[] = (await group.node(1).app.inject('/queries/admin/timeline')).json().result
   equal(

@@ -1,5 +1,5 @@
-// Nodes with real sockets: lost clients, nodes and majorities, TLS, shutdown, configuration, combined
-// machines.
+// Tests nodes with real sockets: the loss of clients, nodes and majorities, as well as TLS, shutdown,
+// configuration and combined machines.
 
 import dns from 'node:dns'
 import { once } from 'node:events'
@@ -41,7 +41,7 @@ import { openNode } from './node.ts'
 interface Context {
   folder: string
 
-  /** The maps of the nodes 1 to 3. */
+  /** The maps of nodes 1 to 3. */
   maps: readonly MemoryMap[]
 
   open: (options?: DevOptions) => Promise<CounterGroup>
@@ -90,28 +90,27 @@ const add = (url: string, by = 1): Promise<Response> =>
     body: JSON.stringify({ by }),
   })
 
-// biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
-const errorOf = async (response: Response): Promise<any> =>
+// biome-ignore lint/suspicious/noExplicitAny: tests read any field of a response.
+const readError = async (response: Response): Promise<any> =>
   ((await response.json()) as { error: unknown }).error
 
-test('a delayed answer is given up when its client disconnects', async (context) => {
+test('a long poll is cancelled when its client disconnects', async (context) => {
   const url = (await context.open()).url(1)
   const client = new AbortController()
   const response = fetch(`${url}/queries/counted?holdMs=50000`, { signal: client.signal })
-
   await untilPolling(context, 1, 1)
+
   client.abort()
 
   is(await response.then(Boolean, () => false), false)
-
   await untilPolling(context, 1, 0)
 })
 
 test('many requests on one connection leave no listeners behind', async (context) => {
   const warnings: Error[] = []
   const warn = (warning: Error): void => void warnings.push(warning)
-
   process.on('warning', warn)
+
   const url = (await context.open()).url(1)
   for (let n = 0; n < 30; n++) await (await fetch(`${url}/queries/counted?holdMs=1`)).text()
   process.off('warning', warn)
@@ -122,29 +121,29 @@ test('many requests on one connection leave no listeners behind', async (context
 test('without a majority, commands and long polls fail, and stale reads are marked', async (context) => {
   const group = await context.open()
   const url = group.url(3)
-  const waits = fetch(`${url}/queries/counted?holdMs=50000`)
+  const longPoll = fetch(`${url}/queries/counted?holdMs=50000`)
   const stream = await fetch(`${url}/watches/changes`)
 
   await untilPolling(context, 3, 1)
   await setDeadline(context, 200)
   group.network.partition([[1, 2], [3]])
-  const sentAway = await waits
+  const failedPoll = await longPoll
   await setDeadline(context, patientLimits.deadlineMs)
 
-  for (const refused of [sentAway, await add(url), await fetch(`${url}/value`)]) {
-    const { code, message, outcome } = await errorOf(refused)
+  for (const response of [failedPoll, await add(url), await fetch(`${url}/value`)]) {
+    const { code, message, outcome } = await readError(response)
 
-    equal([refused.status, code, outcome], [503, 'no-quorum', 'unapplied'])
+    equal([response.status, code, outcome], [503, 'no-quorum', 'unapplied'])
     match(message, 'Ask another node')
-    equal([refused.headers.get('retry-after'), refused.headers.get('quorate-node')], ['1', '3'])
+    equal([response.headers.get('retry-after'), response.headers.get('quorate-node')], ['1', '3'])
   }
 
   const unready = await fetch(`${url}/readyz`)
   const unhealthy = await fetch(`${url}/healthz`)
   equal([unready.status, unhealthy.status], [503, 503])
 
-  const { message } = await errorOf(unready)
-  equal(await errorOf(unhealthy), { code: 'no-quorum', message, blockedNode: 3 })
+  const { message } = await readError(unready)
+  equal(await readError(unhealthy), { code: 'no-quorum', message, blockedNode: 3 })
   match(message, /nodes 1, 2 are missing, or this node is cut off/)
 
   const stale = await fetch(`${url}/value?stale=true`)
@@ -162,25 +161,25 @@ test('without a majority, commands and long polls fail, and stale reads are mark
 
 test('a node whose Corosync is down says so', async (context) => {
   const group = await context.open()
-
   await setDeadline(context, 200)
+
   group.network.crashNode(3)
   await waitUntil(() => !group.node(3).replica.status.primary)
 
-  equal(await errorOf(await fetch(`${group.url(3)}/healthz`)), {
+  equal(await readError(await fetch(`${group.url(3)}/healthz`)), {
     code: 'corosync-down',
     message: 'Corosync is down on this host. Start it: systemctl start corosync',
     blockedNode: 3,
   })
 })
 
-test('a node is unhealthy if its group does not answer', async (context) => {
+test('a node is unhealthy if its group does not respond', async (context) => {
   const group = await context.open()
-
   await setDeadline(context, 200)
+
   group.network.withhold(1)
 
-  is((await errorOf(await fetch(`${group.url(1)}/healthz`))).code, 'no-response')
+  is((await readError(await fetch(`${group.url(1)}/healthz`))).code, 'no-response')
   is(group.node(1).replica.status.primary, true)
 
   group.network.release(1)
@@ -188,23 +187,23 @@ test('a node is unhealthy if its group does not answer', async (context) => {
 
 test('a command right after the loss of the majority fails within its deadline', async (context) => {
   const group = await context.open()
-
   await setDeadline(context, 200)
+
   group.network.partition([[1, 2], [3]])
   await waitUntil(() => !group.node(3).replica.status.primary)
-  const { code, outcome } = await errorOf(await add(group.url(3)))
+  const { code, outcome } = await readError(await add(group.url(3)))
 
   equal([code, outcome], ['no-quorum', 'unapplied'])
 })
 
-test('a node that shuts down answers its waiting clients, and accepts no more', async (context) => {
+test('on shutdown, a node responds to waiting clients and accepts no new connections', async (context) => {
   const group = await context.open()
   const url = group.url(1)
-  const waits = fetch(`${url}/queries/counted?holdMs=50000&stale=true`)
-
+  const longPoll = fetch(`${url}/queries/counted?holdMs=50000&stale=true`)
   await untilPolling(context, 1, 1)
+
   await group.node(1).close()
-  const { status, headers } = await waits
+  const { status, headers } = await longPoll
 
   equal([status, headers.get('connection')], [200, 'close'])
   is(await fetch(`${url}/healthz`).then(Boolean, () => false), false)
@@ -229,13 +228,14 @@ test('a client that is busy while a node shuts down learns the outcome of each c
     while (!isClosed) await change(nodes)
     nodes.close()
   })
+
   await sleep(20)
   await group.node(1).close()
   isClosed = true
   await Promise.all(busy)
 })
 
-test('a second call of close also waits until the node is closed', async (context) => {
+test('a second call to close also waits until the node is closed', async (context) => {
   const { replica, close } = (await context.open()).node(1)
 
   void close()
@@ -244,7 +244,7 @@ test('a second call of close also waits until the node is closed', async (contex
   is(replica.status.ended?.code, 'Closed')
 })
 
-test('a node without a URL (its IPv6 address has a zone) still shows its status, and refuses unknown host names', async (context) => {
+test('a node without a URL (its IPv6 address has a zone) still shows its status, and denies unknown host names', async (context) => {
   const group = await context.open({ host: '0.0.0.0', addresses: ['fe80::1%eth0'] })
   const { app } = group.node(1)
 
@@ -262,11 +262,13 @@ test('idle connections and incomplete requests do not keep a node from shutting 
     Socket,
     Socket,
   ]
+
   const arrived = once(group.node(1).app.server, 'request')
   slow.write(
     'POST /value HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 15\r\n\r\n{',
   )
   await Promise.all([once(unused, 'connect'), arrived])
+
   const closed = [once(unused, 'close'), once(slow, 'close')]
   await group.node(1).close()
   for (const socket of [unused, slow]) socket.resume()
@@ -275,68 +277,68 @@ test('idle connections and incomplete requests do not keep a node from shutting 
 
 test("the group uses the leader's settings, and each node its own limits", async (context) => {
   const http = { ...patientLimits, streamsPerClientMax: 7 }
-
   await configure(context, { most: 7, http })
   const group = await context.open()
   const { replica, service } = group.node(2)
-  const configured = async (most: number): Promise<void> => {
+  const untilConfigured = async (most: number): Promise<void> => {
     await waitUntil(() => replica.state.settings.most === most)
   }
-  await configured(7)
+
+  await untilConfigured(7)
   is((await add(group.url(3), 8)).status, 507)
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
 
   await configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
-  await configured(8)
+  await untilConfigured(8)
   equal([service.limits.streamsPerClientMax, replica.admin.bounds.limits.openCommandsMax], [1_000, 300])
 })
 
 /** Returns the status of /healthz, and the name in the node's certificate. */
-function askTls(url: string): Promise<readonly [number | undefined, string | undefined]> {
+function probeTls(url: string): Promise<readonly [number | undefined, string | undefined]> {
   return new Promise((resolve, reject) => {
     // Opens a new connection each time, and accepts any certificate.
     const agent = new Agent({ rejectUnauthorized: false, keepAlive: false })
-    const asked = request(`${url}/healthz`, { agent }, (response) => {
+    const outgoing = request(`${url}/healthz`, { agent }, (response) => {
       const { subject } = (response.socket as TLSSocket).getPeerCertificate()
       response.resume().on('end', () => resolve([response.statusCode, `${subject.CN}`]))
     })
-    asked.on('error', reject).end()
+    outgoing.on('error', reject).end()
   })
 }
 
 test('a certificate can be renewed while the node runs', async (context) => {
   const paths = certify(context.folder, 'first')
   const tls = new Tls(paths)
-
   const url = (await context.open({ tls })).url(1)
+
   match(url, /^https:/)
-  equal(await askTls(url), [200, 'first'])
+  equal(await probeTls(url), [200, 'first'])
 
   const second = certify(context.folder, 'second')
   copyFileSync(second.cert, paths.cert)
   throws(() => tls.reload(), /Cannot use certificate .*first\.crt/)
-  equal(await askTls(url), [200, 'first'])
+  equal(await probeTls(url), [200, 'first'])
 
   copyFileSync(second.key, paths.key)
   tls.reload()
-  equal(await askTls(url), [200, 'second'])
+  equal(await probeTls(url), [200, 'second'])
   is((await fetch(`${url.replace('https', 'http')}/healthz`)).status, 200)
 })
 
-test('over TLS, a long answer is sent in short parts, so that the node does not disconnect a slow client', async (context) => {
+test('over TLS, a long response is sent in small parts, so that a slow client is not disconnected', async (context) => {
   const length = 20_000_000
   const routes = (app: Routes): void =>
     void app.get('/long', allow('reader'), (_, reply) => reply.type('text/plain').send('x'.repeat(length)))
   const tls = new Tls(certify(context.folder, 'slow'))
-  const node = await openNode(defineService({ machine: counter, routes }), { ...alone(), tls })
+  const node = await openNode(defineService({ machine: counter, routes }), { ...singleNodeOptions(), tls })
 
   try {
     const arrival = once(node.app.server, 'request')
-    const asked = request(`${await node.listen(0)}/long`, { rejectUnauthorized: false }).end()
-    const [response] = await once(asked, 'response')
+    const outgoing = request(`${await node.listen(0)}/long`, { rejectUnauthorized: false }).end()
+    const [response] = await once(outgoing, 'response')
     const [{ socket }] = await arrival
 
-    // Wait until the buffers of the connection are full.
+    // Wait until the socket buffers are full.
     await waitUntil(() => socket.writableLength > 0)
 
     is(socket.writableLength < 500_000, true)
@@ -346,7 +348,7 @@ test('over TLS, a long answer is sent in short parts, so that the node does not 
   }
 })
 
-const alone = () => ({
+const singleNodeOptions = () => ({
   group: 'alone',
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
@@ -360,14 +362,14 @@ test('a host name with several addresses gets one listener', async () => {
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
 
   // Resolves localhost to two addresses, as on hosts where it also stands for ::1.
-  const several = (host: string, ...rest: unknown[]): void => {
-    const tell = rest.pop() as (error: null, ...found: unknown[]) => void
-    if (rest.length > 0) tell(null, addresses)
-    else tell(null, host === 'localhost' ? '127.0.0.1' : host, 4)
+  const fakeLookup = (host: string, ...rest: unknown[]): void => {
+    const callback = rest.pop() as (error: null, ...found: unknown[]) => void
+    if (rest.length > 0) callback(null, addresses)
+    else callback(null, host === 'localhost' ? '127.0.0.1' : host, 4)
   }
 
-  const node = await openNode(service, alone())
-  Object.assign(dns, { lookup: several })
+  const node = await openNode(service, singleNodeOptions())
+  Object.assign(dns, { lookup: fakeLookup })
 
   try {
     const { port } = new URL(await node.listen(0, 'localhost'))
@@ -387,7 +389,7 @@ test('a node closes its replica even if its routes fail to close', async () => {
   }
   const routes = (app: Routes): void => void app.addHook('onClose', fail)
 
-  const { close, replica } = await openNode(defineService({ machine: counter, routes }), alone())
+  const { close, replica } = await openNode(defineService({ machine: counter, routes }), singleNodeOptions())
 
   match(`${await close().catch((error: Error) => error)}`, 'a bug')
   is(replica.status.ended?.code, 'Closed')
@@ -397,13 +399,12 @@ test('a node that fails to open leaves nothing behind', async () => {
   // The second call of `track` comes after the replica was opened.
   let tracked = 0
   const failing = new MemoryMap()
-
   failing.track = async () => {
     if (++tracked === 2) throw new Error('no map')
     return { entries: [], stop: () => undefined }
   }
 
-  const options = alone()
+  const options = singleNodeOptions()
   const opening = openNode(service, { ...options, map: failing })
   match(`${await opening.catch((error: Error) => error)}`, 'no map')
 
@@ -413,7 +414,7 @@ test('a node that fails to open leaves nothing behind', async () => {
   await node.close()
 })
 
-test('a bug of the machine is logged with its stack', async () => {
+test('a bug in the machine is logged with its stack trace', async () => {
   const machine = defineMachine({
     name: 'buggy',
     version: 1,
@@ -425,15 +426,13 @@ test('a bug of the machine is logged with its stack', async () => {
   })
 
   const logged = new PassThrough()
-  const node = await openNode(defineService({ machine }), { ...alone(), log: pino(logged) })
+  const node = await openNode(defineService({ machine }), { ...singleNodeOptions(), log: pino(logged) })
 
   for await (const line of createInterface(logged)) {
     const { event, err } = JSON.parse(line)
-
     if (event?.notice !== 'machine-failed') continue
 
     match(err.stack, /a bug\n +at .*node\.long\.test/)
-
     break
   }
 

@@ -25,7 +25,7 @@ class Group {
   readonly spentMs: Record<string, number> = {}
 
   submit(name: string, count: number, costMs: number, signal?: AbortSignal): void {
-    for (let place = 0; place < count; place++) {
+    for (let index = 0; index < count; index++) {
       const sender = createSender(name, signal)
       Promise.resolve(this.window.enter(sender, 'add')).then(
         () => this.open.push({ sender, costMs }),
@@ -35,8 +35,8 @@ class Group {
   }
 
   /**
-   * Applies commands until none is left, or `isOver`. Returns the highest cost of the open ones, after the
-   * first 8.
+   * Applies commands until none is left or `isOver` returns true. Returns the peak total cost of the open
+   * commands, ignoring the first 8 steps.
    */
   async apply(isOver = (): boolean => false): Promise<number> {
     let workMsMax = 0
@@ -44,8 +44,10 @@ class Group {
       await turn()
       const workMs = this.open.reduce((sum, { costMs }) => sum + costMs, 0)
       if (count >= 8) workMsMax = Math.max(workMsMax, workMs)
+
       const next = this.open.shift()
       if (next === undefined) break
+
       const { name } = next.sender.identity
       this.spentMs[name] = (this.spentMs[name] ?? 0) + next.costMs
       this.window.measure(next.sender, 'add', next.costMs)
@@ -56,7 +58,7 @@ class Group {
   }
 }
 
-test('waiting clients get equal shares of the applying time, whatever their commands cost', async () => {
+test('waiting clients get equal shares of the apply time, whatever their commands cost', async () => {
   const group = new Group()
   const costsMs = { ann: 100, bob: 10, eve: 1 }
 
@@ -69,7 +71,7 @@ test('waiting clients get equal shares of the applying time, whatever their comm
   equal(group.spentMs, { ann: 8_000, bob: 8_000, eve: 8_000 })
 })
 
-test('the open commands cost 250 ms, also if each has another client', async () => {
+test('open commands cost at most 250 ms in total, even if each comes from a different client', async () => {
   const group = new Group()
 
   for (let client = 0; client < 100; client++) group.submit(`${client}`, 1, 25)
@@ -98,11 +100,11 @@ test('each cheap command makes room for two', async () => {
   await group.apply()
 })
 
-test('a new client cannot fill the room that the cheap commands of another have made', async () => {
+test("a new client cannot fill the room made by another client's cheap commands", async () => {
   const group = new Group()
-
   group.submit('ann', 200, 0)
   await group.apply()
+
   group.submit('bob', 20, 100)
   await turn()
 
@@ -111,7 +113,7 @@ test('a new client cannot fill the room that the cheap commands of another have 
   await group.apply()
 })
 
-test('a waiting command fails as unapplied if its client has left', async () => {
+test('a waiting command fails as unapplied if its client disconnects', async () => {
   const group = new Group()
   const controller = new AbortController()
 
@@ -128,9 +130,9 @@ test('a waiting command fails as unapplied if its client has left', async () => 
 
 test('in a stall, waiting commands fail as unapplied, so that their clients can ask another node', async () => {
   const group = new Group()
-
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1)
+
   const stall = new QuorateError('DeadlineExceeded', 'No response', { outcome: 'unknown' })
   group.window.leave(createSender('ann'), 'add', stall)
   await turn()
@@ -150,7 +152,7 @@ test('a client has at most 128 open commands, however many names they have', asy
   }
 
   await Promise.all(
-    Array.from({ length: 8_000 }, (_, place) => window.run(createSender('ann'), `name-${place % 4}`, submit)),
+    Array.from({ length: 8_000 }, (_, index) => window.run(createSender('ann'), `name-${index % 4}`, submit)),
   )
 
   ok(openMax <= 128, `${openMax}`)

@@ -9,7 +9,7 @@ test.before.each(() => void mock.method(performance, 'now', () => nowMs))
 test.after.each(() => mock.restoreAll())
 
 /** Runs tasks that each take `costMs`. Returns their names, grouped by the turns of the event loop. */
-async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
+async function runTasks(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
   const scheduler = new FairScheduler()
   const done: string[] = []
   for (const [name, stage = 'begin'] of tasks) {
@@ -25,21 +25,21 @@ async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[
 }
 
 test('nothing waits while the node is not busy', async () => {
-  equal(await play(1, [['a1'], ['a2'], ['b1']]), ['a1 a2 b1'])
+  equal(await runTasks(1, [['a1'], ['a2'], ['b1']]), ['a1 a2 b1'])
 })
 
-test('work beyond the time of a turn waits, and clients take turns', async () => {
+test('work that does not fit in a turn waits, and clients alternate', async () => {
   const tasks = ['a1', 'a2', 'a3', 'a4', 'a5', 'a6', 'b1', 'b2'].map((name) => [name] as const)
-  equal(await play(turnMs / 2, tasks), ['a1 a2', 'a3 a4', 'b1 b2', 'a5 a6'])
+  equal(await runTasks(turnMs / 2, tasks), ['a1 a2', 'a3 a4', 'b1 b2', 'a5 a6'])
 })
 
-test('a client ends its requests before it begins new ones', async () => {
-  const done = await play(turnMs, [['a1'], ['a2'], ['a3', 'handle'], ['a4', 'encode'], ['a5', 'send']])
+test('a client finishes its requests before it starts new ones', async () => {
+  const done = await runTasks(turnMs, [['a1'], ['a2'], ['a3', 'handle'], ['a4', 'encode'], ['a5', 'send']])
   equal(done, ['a1', 'a5', 'a4', 'a3', 'a2'])
 })
 
-test('the work that has paused last resumes first, so that few answers are half-made', async () => {
-  const done = await play(turnMs, [
+test('the most recently paused work resumes first, so that few responses are half-built', async () => {
+  const done = await runTasks(turnMs, [
     ['a1'],
     ['a2', 'handle'],
     ['a3', 'resume'],
@@ -49,15 +49,16 @@ test('the work that has paused last resumes first, so that few answers are half-
   equal(done, ['a1', 'a5', 'a4', 'a3', 'a2'])
 })
 
-test('waiting work gives way to new connections, but only for the time of a turn', async () => {
+test('waiting work yields to new connections, but only for one turn', async () => {
   const scheduler = new FairScheduler()
-
   scheduler.hasTime()
   nowMs += turnMs
+
   let isDone = false
   scheduler.run('ann', 'begin', () => {
     isDone = true
   })
+
   let accepted = 0
   for (; !isDone && accepted < 100; accepted++) {
     scheduler.recordNewConnection()
@@ -68,9 +69,8 @@ test('waiting work gives way to new connections, but only for the time of a turn
   is(accepted, 6)
 })
 
-test('a task that has waited knows its client, and its error reaches the caller', async () => {
+test('a queued task knows its client, and its error reaches the caller', async () => {
   const scheduler = new FairScheduler()
-
   scheduler.hasTime()
   nowMs += turnMs
 
@@ -78,6 +78,7 @@ test('a task that has waited knows its client, and its error reaches the caller'
     throw new Error(`failed for ${scheduler.client}`)
   }
   const failed = scheduler.call('ann', 'handle', fail) as Promise<never>
+
   is(await failed.catch((error: Error) => error.message), 'failed for ann')
   is(scheduler.client, nobody)
 })

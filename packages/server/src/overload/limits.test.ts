@@ -2,6 +2,6 @@ import { sweepSettings } from '@quorate/test-support/sweep'
 import { test } from 'uvu'
 import { httpLimits } from './limits.ts'
 
-test('a setting counts exactly, or is refused', () => sweepSettings(httpLimits))
+test('each setting is either applied exactly or rejected', () => sweepSettings(httpLimits))
 
 test.run()

@@ -1,5 +1,6 @@
-// A service can have any number of users, and a stranger any number of addresses. So a limit for each client
-// is not enough.
+// Per-client limits are not enough, because a service can have any number of users, and a stranger (an
+// unauthenticated client) can have any number of addresses. These tests cover the limits on each class of
+// clients.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
@@ -10,17 +11,17 @@ import { CallMemory } from './call-memory.ts'
 import { FairScheduler } from './fair-scheduler.ts'
 import { Quota } from './limits.ts'
 
-test('users and the identities of the group have separate totals', () => {
+test('users and group identities have separate totals', () => {
   const quota = new Quota(
     () => 2,
     () => new RequestError(429, 'too-many-streams', ''),
   )
-  const giveBacks: (() => void)[] = []
+  const releases: (() => void)[] = []
 
   const fill = (prefix: string): number => {
     for (let count = 0; count < 1000; count++) {
       try {
-        giveBacks.push(quota.take(`${prefix}${count}`))
+        releases.push(quota.take(`${prefix}${count}`))
       } catch (error) {
         is((error as RequestError).code, 'too-many-streams')
         return count
@@ -31,18 +32,18 @@ test('users and the identities of the group have separate totals', () => {
 
   equal([fill('user:'), fill('token')], [20, 100])
 
-  for (const giveBack of giveBacks.splice(0, 3)) giveBack()
+  for (const release of releases.splice(0, 3)) release()
   equal([fill('other'), fill('user:other')], [0, 3])
 })
 
-for (const [many, one] of [
+for (const [crowd, individual] of [
   ['identity user:', 'identity root'],
   ['identity token', 'identity user:ann'],
   ['address 10.0.0.', 'identity root'],
   ['address 10.0.0.', 'identity user:ann'],
   ['identity token', 'address 10.0.0.1'],
 ] as const) {
-  test(`'${one}' does not wait for the turn of each '${many}…'`, async () => {
+  test(`'${individual}' does not queue behind every '${crowd}…'`, async () => {
     const scheduler = new FairScheduler()
     const order: string[] = []
     const useTurn = (client: string) =>
@@ -51,13 +52,13 @@ for (const [many, one] of [
         while (scheduler.hasTime());
       })
 
-    await Promise.all([...[...'0123456789'].map((name) => many + name), one].map(useTurn))
+    await Promise.all([...[...'0123456789'].map((name) => crowd + name), individual].map(useTurn))
 
-    ok(order.indexOf(one) <= 2, `${order}`)
+    ok(order.indexOf(individual) <= 2, `${order}`)
   })
 }
 
-test('users who fill the memory for calls lose their own connections, although an operator has the longest request', () => {
+test('users who fill the call memory lose their own connections, even if an operator has the largest request', () => {
   const memory = new CallMemory(800_000)
   const lost: string[] = []
   const hold = (client: string, bytes: number): void =>
@@ -79,7 +80,7 @@ function fillWithStrangers() {
   return { memory, lost, hold }
 }
 
-test('strangers lose their connections first, unless they keep little', () => {
+test('strangers lose their connections first, unless they hold little memory', () => {
   const { memory, lost, hold } = fillWithStrangers()
 
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
@@ -110,7 +111,7 @@ test('the unread responses of strangers do not delay the long responses of an id
   is(sent, 5)
 })
 
-test('all strangers together reserve only a sixteenth of the memory for calls', () => {
+test('all strangers together can reserve only a sixteenth of the call memory', () => {
   const memory = new CallMemory(1_600_000)
 
   for (let count = 0; count < 10; count++) memory.reserve(`address ${count}`, 10_000)

@@ -20,48 +20,48 @@ const lists = [false, true].flatMap((reverse) => [
   () => table.whereRange('tags', { reverse }),
 ])
 
-const after = (list: Iterable<PageEntry<number>>, cursor?: string) =>
+const entriesAfter = (list: Iterable<PageEntry<number>>, cursor?: string) =>
   [...listAfter(list, cursor, (_, key) => key)] as [cursor: string, key: string][]
 
-test('each cursor of a table continues its list', () => {
+test('every cursor resumes its list at the next row', () => {
   for (const list of lists) {
-    const all = after(list())
+    const entries = entriesAfter(list())
 
     equal(
-      all.map(([, key]) => key),
+      entries.map(([, key]) => key),
       [...list()].map(([key]) => key),
     )
-    for (const [place, [cursor]] of all.entries()) {
-      equal(after(list(), cursor), all.slice(place + 1), `${list}`)
+    for (const [index, [cursor]] of entries.entries()) {
+      equal(entriesAfter(list(), cursor), entries.slice(index + 1), `${list}`)
     }
   }
 })
 
-test('no cursor leads out of a list', () => {
+test('no cursor reaches rows outside its list', () => {
   const cursors = ['bigint:0:-1', 'boolean:0:false', 'number:0:-9', 'number:0:9', 'string:0:z']
 
   for (const list of lists) {
-    const own = new Map(list())
+    const listed = new Map(list())
     for (const cursor of cursors) {
       equal(
-        after(list(), cursor).filter(([, key]) => !own.has(key)),
+        entriesAfter(list(), cursor).filter(([, key]) => !listed.has(key)),
         [],
       )
     }
   }
 
-  equal(after(table.prefix('b'), ''), after(table.prefix('b')))
+  equal(entriesAfter(table.prefix('b'), ''), entriesAfter(table.prefix('b')))
   for (const cursor of ['', 'number:0:x', 'bigint:0:1.5', 'object:0:']) {
     throws(
-      () => after(table.where('even', true), cursor),
+      () => entriesAfter(table.where('even', true), cursor),
       ({ code }: { code: string }) => code === 'InvalidInput',
     )
   }
 })
 
-test('a list that would repeat or cut its pages fails', () => {
-  throws(() => after([...table], 'a0'), /cursor/)
-  throws(() => after(table.range({ limit: 2 })), /limit/)
+test('a list that would repeat or truncate its pages fails', () => {
+  throws(() => entriesAfter([...table], 'a0'), /cursor/)
+  throws(() => entriesAfter(table.range({ limit: 2 })), /limit/)
 })
 
 test.run()

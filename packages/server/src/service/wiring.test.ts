@@ -1,4 +1,4 @@
-// Mistakes in a definition. `npm run check` fails if one of those marked here compiles.
+// Tests mistakes in a service definition. `npm run check` fails if any mistake marked here compiles.
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
@@ -42,7 +42,7 @@ const service = defineService({
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 
-/** Only the compiler reads this function. */
+/** Type-checked, but never called. */
 export async function compileOnly(): Promise<void> {
   // @ts-expect-error The operation belongs to another machine.
   defineService({ machine: other, queries: { limit }, setup })
@@ -50,6 +50,7 @@ export async function compileOnly(): Promise<void> {
   defineService({ machine, queries: { limit }, setup: (node) => ({ limit: `${node.nodeid}` }) })
   // @ts-expect-error There is no context.
   defineService({ machine, queries: { limit, size: ({ pools }) => pools.size } })
+
   // @ts-expect-error The reducer returns a number.
   defineService({ machine, commands: { grow: { role: 'client', result: z.string() } } })
   defineService({
@@ -59,6 +60,7 @@ export async function compileOnly(): Promise<void> {
   })
   // @ts-expect-error The reducer returns a number.
   define.command({ ...shape, result: z.string(), run: (name, call) => call.submit.grow(name) })
+
   // @ts-expect-error Rows with a limit cannot be watched.
   defineService({ machine, watches: { few: ({ pools }) => pools.prefix('a', { limit: 3 }) } })
   // @ts-expect-error A query must return data.
@@ -67,9 +69,11 @@ export async function compileOnly(): Promise<void> {
   defineService({ machine, watches: { some: ({ pools }) => (pools.has('a') ? pools.prefix('a') : null) } })
   // @ts-expect-error The same holds for a whole table.
   defineService({ machine, watches: { some: ({ pools }) => (pools.has('a') ? pools : []) } })
+
   defineService({ machine, queries: { untyped: () => JSON.parse('1') } })
   const form = defineService({ machine, watches: { fields: () => ({ selects: 1 }) } })
   for await (const { selects } of connect<typeof form>('').watch.fields()) selects satisfies number
+
   // @ts-expect-error A query cannot submit.
   define.query({ ...shape, run: (name, call) => call.submit.grow(name) })
   // @ts-expect-error The kind is not declared.
@@ -106,10 +110,10 @@ export async function compileOnly(): Promise<void> {
   client.part('pool')
 }
 
-test('a mistake that the compiler has not seen is reported with its place', () => {
+test('a mistake that escapes the compiler is reported with its path', () => {
   const when = () => true
 
-  for (const [place, options] of [
+  for (const [path, options] of [
     ['commands.limit', { commands: { limit } }],
     ['commands.grow', { commands: { grow: { role: 'client', name: 'scoped' } } }],
     ['commands.grow', { commands: { grow: { role: 'client', run: when } } }],
@@ -120,9 +124,10 @@ test('a mistake that the compiler has not seen is reported with its place', () =
   ] as const) {
     throws(
       () => defineService({ machine, ...options } as never),
-      ({ message }: Error) => message.includes(place),
+      ({ message }: Error) => message.includes(path),
     )
   }
+
   for (const parts of [
     { admin: service },
     { pools: machine },

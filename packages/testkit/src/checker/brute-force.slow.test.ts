@@ -28,7 +28,7 @@ interface Subject<State, Input, Output> {
   readonly create: () => Perform<Input, Output>
 }
 
-const histories = 4000
+const historyCount = 4000
 
 /**
  * Fails if the two checkers disagree. Returns how many histories were linearizable (`good`), and how many
@@ -44,7 +44,7 @@ function compare<State, Input, Output>({
 } {
   const counts = { good: 0, bad: 0 }
 
-  for (let seed = 1; seed <= histories; seed++) {
+  for (let seed = 1; seed <= historyCount; seed++) {
     const random = new Random(seed)
     const options = {
       operations: 2 + random.below(6),
@@ -56,7 +56,6 @@ function compare<State, Input, Output>({
 
     const real = randomHistory(random, options)
     const history = random.oneIn(4) ? real : spoil(random, real)
-
     const expected = isLinearizableByBruteForce(history, model)
 
     assert.is(checkLinearizable(history, model).verdict, expected ? 'ok' : 'violation', `seed ${seed}`)
@@ -71,7 +70,7 @@ function compare<State, Input, Output>({
 }
 
 function assertBothKinds({ good, bad }: { good: number; bad: number }): void {
-  assert.ok(good > histories / 10 && bad > histories / 10, `${good} good, ${bad} bad`)
+  assert.ok(good > historyCount / 10 && bad > historyCount / 10, `${good} good, ${bad} bad`)
 }
 
 test('the checker agrees with a full search on histories of registers', () => {

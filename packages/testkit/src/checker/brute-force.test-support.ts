@@ -8,15 +8,17 @@ export function isLinearizableByBruteForce<State, Input, Output>(
   history: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): boolean {
-  const fits = (left: readonly RecordedOperation<Input, Output>[], state: State): boolean =>
-    left.every((operation) => !isCompleted(operation)) ||
-    left.some((operation) => {
-      const others = left.filter((other) => other !== operation)
+  const canLinearize = (remaining: readonly RecordedOperation<Input, Output>[], state: State): boolean =>
+    remaining.every((operation) => !isCompleted(operation)) ||
+    remaining.some((operation) => {
+      const others = remaining.filter((other) => other !== operation)
 
       // `operation` cannot be next: another remaining operation returned before `operation` was invoked.
       if (others.some((other) => latestEffectAt(other) < operation.invokedAt)) return false
+
       const step = model.step(state, operation.input, operation.output)
-      return step.ok && fits(others, step.state)
+      return step.ok && canLinearize(others, step.state)
     })
-  return fits(history, model.initial)
+
+  return canLinearize(history, model.initial)
 }

@@ -29,76 +29,74 @@ const swap = (expected: number, value: number): RegisterInput<number> => ({
 })
 const add = { type: 'add', by: 1 } as const
 
-const verdictOf = (history: readonly RegisterOperation[]): string =>
+const registerVerdict = (history: readonly RegisterOperation[]): string =>
   checkLinearizable(history, registerModel(0)).verdict
 
 test('an empty history is linearizable', () => {
-  assert.is(verdictOf([]), 'ok')
+  assert.is(registerVerdict([]), 'ok')
 })
 
 test('a read after a write returns the written value', () => {
-  assert.is(verdictOf([done(1, write(1), undefined, [0, 1]), done(2, read, 1, [2, 3])]), 'ok')
+  assert.is(registerVerdict([done(1, write(1), undefined, [0, 1]), done(2, read, 1, [2, 3])]), 'ok')
 })
 
 test('a stale read is a violation', () => {
-  assert.is(verdictOf([done(1, write(1), undefined, [0, 1]), done(2, read, 0, [2, 3])]), 'violation')
+  assert.is(registerVerdict([done(1, write(1), undefined, [0, 1]), done(2, read, 0, [2, 3])]), 'violation')
 })
 
 test('a read of a value that was never written is a violation', () => {
-  assert.is(verdictOf([done(1, write(1), undefined, [0, 1]), done(2, read, 7, [0, 3])]), 'violation')
+  assert.is(registerVerdict([done(1, write(1), undefined, [0, 1]), done(2, read, 7, [0, 3])]), 'violation')
 })
 
 test('a read during a write sees the old or the new value', () => {
   for (const value of [0, 1]) {
-    assert.is(verdictOf([done(1, write(1), undefined, [0, 9]), done(2, read, value, [2, 3])]), 'ok')
+    assert.is(registerVerdict([done(1, write(1), undefined, [0, 9]), done(2, read, value, [2, 3])]), 'ok')
   }
 })
 
 test('once a read during a write has returned the new value, no later read returns the old one', () => {
   const writing = done(1, write(1), undefined, [0, 9])
-  assert.is(verdictOf([writing, done(2, read, 0, [1, 2]), done(3, read, 1, [3, 4])]), 'ok')
-  assert.is(verdictOf([writing, done(2, read, 1, [1, 2]), done(3, read, 0, [3, 4])]), 'violation')
+  assert.is(registerVerdict([writing, done(2, read, 0, [1, 2]), done(3, read, 1, [3, 4])]), 'ok')
+  assert.is(registerVerdict([writing, done(2, read, 1, [1, 2]), done(3, read, 0, [3, 4])]), 'violation')
 })
 
 test('operations that do not overlap are not reordered', () => {
   const first = done(1, write(1), undefined, [0, 1])
-
   const second = done(2, write(2), undefined, [2, 3])
 
-  assert.is(verdictOf([first, second, done(3, read, 2, [4, 5])]), 'ok')
-  assert.is(verdictOf([first, second, done(3, read, 1, [4, 5])]), 'violation')
+  assert.is(registerVerdict([first, second, done(3, read, 2, [4, 5])]), 'ok')
+  assert.is(registerVerdict([first, second, done(3, read, 1, [4, 5])]), 'violation')
 })
 
 test('operations that overlap may be reordered', () => {
   const overlapping = [done(1, write(1), undefined, [0, 3]), done(2, write(2), undefined, [2, 5])]
-  assert.is(verdictOf([...overlapping, done(3, read, 1, [6, 7])]), 'ok')
+  assert.is(registerVerdict([...overlapping, done(3, read, 1, [6, 7])]), 'ok')
 })
 
 test('two operations may be reordered if one returns at the instant at which the other is invoked', () => {
-  assert.is(verdictOf([done(1, write(1), undefined, [0, 2]), done(2, read, 0, [2, 3])]), 'ok')
+  assert.is(registerVerdict([done(1, write(1), undefined, [0, 2]), done(2, read, 0, [2, 3])]), 'ok')
 })
 
 test('the order of the operations in the array does not matter', () => {
-  assert.is(verdictOf([done(2, read, 0, [2, 3]), done(1, write(1), undefined, [0, 1])]), 'violation')
-  assert.is(verdictOf([done(2, read, 1, [2, 3]), done(1, write(1), undefined, [0, 1])]), 'ok')
+  assert.is(registerVerdict([done(2, read, 0, [2, 3]), done(1, write(1), undefined, [0, 1])]), 'violation')
+  assert.is(registerVerdict([done(2, read, 1, [2, 3]), done(1, write(1), undefined, [0, 1])]), 'ok')
 })
 
 test('two readers that see two writes in different orders are a violation', () => {
   const writes = [done(1, write(1), undefined, [0, 20]), done(2, write(2), undefined, [0, 20])]
-
   const reader = (client: number, first: number, second: number): RegisterOperation[] => [
     done(client, read, first, [1 + client, 2 + client]),
     done(client, read, second, [11 + client, 12 + client]),
   ]
 
-  assert.is(verdictOf([...writes, ...reader(3, 1, 2), ...reader(4, 1, 2)]), 'ok')
-  assert.is(verdictOf([...writes, ...reader(3, 1, 2), ...reader(4, 2, 1)]), 'violation')
+  assert.is(registerVerdict([...writes, ...reader(3, 1, 2), ...reader(4, 1, 2)]), 'ok')
+  assert.is(registerVerdict([...writes, ...reader(3, 1, 2), ...reader(4, 2, 1)]), 'violation')
 })
 
 test('a lost update is a violation: two swaps from one value cannot both succeed', () => {
   const winner = done(1, swap(0, 1), true, [0, 4])
-  assert.is(verdictOf([winner, done(2, swap(0, 2), true, [1, 5])]), 'violation')
-  assert.is(verdictOf([winner, done(2, swap(0, 2), false, [1, 5])]), 'ok')
+  assert.is(registerVerdict([winner, done(2, swap(0, 2), true, [1, 5])]), 'violation')
+  assert.is(registerVerdict([winner, done(2, swap(0, 2), false, [1, 5])]), 'ok')
 })
 
 test('a lost update is a violation: two additions of 1 cannot both return 1', () => {
@@ -111,60 +109,59 @@ test('an operation that takes effect twice is a violation', () => {
     done(1, add, 1, [0, 1]),
     done(2, { type: 'read' } as const, seen, [2, 3]),
   ]
+
   assert.is(checkLinearizable(history(1), counterModel()).verdict, 'ok')
   assert.is(checkLinearizable(history(2), counterModel()).verdict, 'violation')
 })
 
-test('a read sees writes that ended before it began, even if an earlier read is still open', () => {
+test('a read sees writes that completed before it started, even if an earlier read is still open', () => {
   const early = done(1, read, 0, [0, 6])
-
   const written = done(2, write(1), undefined, [2, 3])
 
-  assert.is(verdictOf([early, written, done(1, read, 0, [4, 6])]), 'violation')
-  assert.is(verdictOf([early, written, done(1, read, 1, [4, 6])]), 'ok')
+  assert.is(registerVerdict([early, written, done(1, read, 0, [4, 6])]), 'violation')
+  assert.is(registerVerdict([early, written, done(1, read, 1, [4, 6])]), 'ok')
 })
 
 test('a write with an unknown outcome may have taken effect', () => {
-  assert.is(verdictOf([done(2, read, 1, [2, 3])]), 'violation')
-  assert.is(verdictOf([lost(1, write(1), 0), done(2, read, 1, [2, 3])]), 'ok')
+  assert.is(registerVerdict([done(2, read, 1, [2, 3])]), 'violation')
+  assert.is(registerVerdict([lost(1, write(1), 0), done(2, read, 1, [2, 3])]), 'ok')
 })
 
 test('a write with an unknown outcome may take effect late, or never', () => {
   const history = [lost(1, write(1), 0), done(2, read, 0, [2, 3])]
-  assert.is(verdictOf(history), 'ok')
-  assert.is(verdictOf([...history, done(2, read, 1, [90, 91])]), 'ok')
+  assert.is(registerVerdict(history), 'ok')
+  assert.is(registerVerdict([...history, done(2, read, 1, [90, 91])]), 'ok')
 })
 
 test('a write with an unknown outcome does not take effect before it is invoked', () => {
-  assert.is(verdictOf([done(2, read, 1, [2, 3]), lost(1, write(1), 4)]), 'violation')
+  assert.is(registerVerdict([done(2, read, 1, [2, 3]), lost(1, write(1), 4)]), 'violation')
 })
 
 test('a write with an unknown outcome takes effect at most once', () => {
   const history = [lost(1, write(1), 0), done(2, read, 1, [1, 2]), done(2, write(2), undefined, [3, 4])]
-  assert.is(verdictOf([...history, done(2, read, 2, [5, 6])]), 'ok')
-  assert.is(verdictOf([...history, done(2, read, 1, [5, 6])]), 'violation')
+  assert.is(registerVerdict([...history, done(2, read, 2, [5, 6])]), 'ok')
+  assert.is(registerVerdict([...history, done(2, read, 1, [5, 6])]), 'violation')
 })
 
 test('an addition with an unknown outcome may have taken effect once or never, but not twice', () => {
-  const seen = (value: number) => [lost(1, add, 0), done(2, { type: 'read' } as const, value, [5, 6])]
+  const history = (value: number) => [lost(1, add, 0), done(2, { type: 'read' } as const, value, [5, 6])]
 
-  const verdicts = [0, 1, 2].map((value) => checkLinearizable(seen(value), counterModel()).verdict)
+  const verdicts = [0, 1, 2].map((value) => checkLinearizable(history(value), counterModel()).verdict)
 
   assert.equal(verdicts, ['ok', 'ok', 'violation'])
 })
 
 test('if different sets of operations with unknown outcomes lead to the same state, each set is tried', () => {
   const two = { type: 'add', by: 2 } as const
-  const see = (value: number, at: number) => done(9, { type: 'read' } as const, value, [at, at + 1])
-
-  const history = [lost(1, add, 0), lost(2, add, 0), lost(3, two, 0), see(2, 1), see(3, 3)]
+  const readAt = (value: number, at: number) => done(9, { type: 'read' } as const, value, [at, at + 1])
+  const history = [lost(1, add, 0), lost(2, add, 0), lost(3, two, 0), readAt(2, 1), readAt(3, 3)]
 
   assert.is(checkLinearizable(history, counterModel()).verdict, 'ok')
 })
 
 test('a swap with an unknown outcome takes effect only if it finds the expected value', () => {
-  assert.is(verdictOf([lost(1, swap(0, 5), 0), done(2, read, 5, [2, 3])]), 'ok')
-  assert.is(verdictOf([lost(1, swap(1, 5), 0), done(2, read, 5, [2, 3])]), 'violation')
+  assert.is(registerVerdict([lost(1, swap(0, 5), 0), done(2, read, 5, [2, 3])]), 'ok')
+  assert.is(registerVerdict([lost(1, swap(1, 5), 0), done(2, read, 5, [2, 3])]), 'violation')
 })
 
 test('keys are independent, and the violation names its key', () => {
@@ -194,8 +191,11 @@ test('without `key` in the model, all operations are about one object', () => {
 })
 
 test('an operation that returns before it is invoked is an error', () => {
-  assert.throws(() => verdictOf([done(7, read, 0, [3, 2])]), /client 7 is invoked at 3 and returns at 2/)
-  assert.throws(() => verdictOf([lost(7, read, Number.NaN)]), /client 7 is invoked at NaN/)
+  assert.throws(
+    () => registerVerdict([done(7, read, 0, [3, 2])]),
+    /client 7 is invoked at 3 and returns at 2/,
+  )
+  assert.throws(() => registerVerdict([lost(7, read, Number.NaN)]), /client 7 is invoked at NaN/)
 })
 
 /**
@@ -231,6 +231,7 @@ function longHistory(
 ): RecordedOperation<RegisterInput<number>, RegisterOutput<number>>[] {
   const values = new Map<string | undefined, number>()
   let written = 0
+
   return randomHistory(new Random(5), {
     operations,
     unknownOneIn,
@@ -266,8 +267,8 @@ test('10,000 operations take fewer than 20 steps each, even if one of them lasts
     invokedAt: -10,
     returnedAt: 1e6,
   }
-
   const history = [{ ...whole, output: undefined }, ...longHistory(10_000, 1, 0)]
+
   const { verdict, steps } = checkLinearizable(history, registerModel(0))
 
   assert.is(verdict, 'ok')
@@ -323,6 +324,7 @@ test('each fencing token is higher than the last one, with or without a gap', ()
 test('an acquire with an unknown outcome may have used a token', () => {
   const history = (token: number) =>
     schedule([acquire('a'), 'lost'], [acquire('b'), null], [release('a'), true], [acquire('b'), token])
+
   assert.is(lockVerdict(history(2)), 'ok')
   assert.is(lockVerdict(history(1)), 'violation')
 })

@@ -10,7 +10,7 @@ import { counterModel, type RegisterInput, type RegisterOutput, registerModel } 
 const write = (value: number): RegisterInput<number> => ({ type: 'write', key: 'x', value })
 const read: RegisterInput<number> = { type: 'read', key: 'x' }
 
-function explanationOf<State, Input, Output>(
+function explain<State, Input, Output>(
   history: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): string {
@@ -26,8 +26,9 @@ test('the explanation of a stale read shows the operations before it', () => {
     done(3, read, 1, [25, 40]),
     done(3, read, 2, [50, 60]),
   ]
+
   assert.is(
-    explanationOf(history, registerModel(0)),
+    explain(history, registerModel(0)),
     `
 Key "x": no order of the operations explains their results.
 3 of 4 completed operations can be put in order. The order ends with:
@@ -42,7 +43,7 @@ The state is then 1. No valid order continues with any of these:
 
 test('if no operation can be the first, the explanation shows the initial state', () => {
   assert.is(
-    explanationOf([done(1, { type: 'read' } as const, 1, [0, 0])], counterModel(0)),
+    explain([done(1, { type: 'read' } as const, 1, [0, 0])], counterModel(0)),
     `
 Key "": no order of the operations explains their results.
 0 of 1 completed operations can be put in order.
@@ -54,27 +55,24 @@ The state is then 0. No valid order continues with any of these:
 test('the explanation of a long history shows only the operations next to the violation', () => {
   const writes = Array.from({ length: 100 }, (_, i) => done(1, write(i), undefined, [2 * i, 2 * i + 1]))
 
-  const text = explanationOf([...writes, done(2, read, -1, [500, 501])], registerModel(0))
+  const explanation = explain([...writes, done(2, read, -1, [500, 501])], registerModel(0))
 
-  assert.match(text, /100 of 101 completed/)
-  assert.is(text.split('\n').length, 10)
-  assert.match(text, /client 1: write 99 /)
+  assert.match(explanation, /100 of 101 completed/)
+  assert.is(explanation.split('\n').length, 10)
+  assert.match(explanation, /client 1: write 99 /)
 })
 
 test('if many operations could be next, the explanation shows some and counts the others', () => {
   const history = Array.from({ length: 20 }, (_, i) => done(i, read, -1, [0, 1]))
 
-  const text = explanationOf(history, registerModel(0))
+  const explanation = explain(history, registerModel(0))
 
-  assert.match(text, /and 12 more$/)
+  assert.match(explanation, /and 12 more$/)
 })
 
 test('inputs and outputs of a model without `describe` are formatted by util.inspect', () => {
-  const { describe: _, ...silent } = counterModel()
-  assert.match(
-    explanationOf([done(1, { type: 'read' } as const, 1, [0, 1])], silent),
-    /\{ type: 'read' \} → 1/,
-  )
+  const { describe: _, ...bareModel } = counterModel()
+  assert.match(explain([done(1, { type: 'read' } as const, 1, [0, 1])], bareModel), /\{ type: 'read' \} → 1/)
 })
 
 test.run()

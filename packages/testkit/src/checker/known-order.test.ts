@@ -10,7 +10,7 @@ import { violationInOrder } from './known-order.ts'
 import { type CounterInput, counterModel } from './models.ts'
 import { randomHistory, spoil } from './random-history.test-support.ts'
 
-test('the true order of a history is accepted, and a history that is not linearizable is refused', () => {
+test('the true order of a history is accepted, and a non-linearizable history is rejected', () => {
   const counts = { ok: 0, violation: 0 }
 
   for (let seed = 1; seed <= 4000; seed++) {
@@ -62,7 +62,7 @@ test('violationInOrder checks only the given order, even if another one would be
   assert.is(violationInOrder(order.toReversed(), counterModel()), undefined)
 })
 
-test('an operation must be applied before every operation that began after its return', () => {
+test('an operation must be applied before every operation that started after it returned', () => {
   const order = [done(1, read(), 0, [4, 5]), done(2, read(), 0, [0, 9]), done(3, read(), 0, [1, 2])]
 
   assert.is(
@@ -76,7 +76,7 @@ Key "x": these operations were applied in this order, although the second one ha
   assert.is(violationInOrder(order.toReversed(), counterModel()), undefined)
 })
 
-test('each key has a state of its own', () => {
+test('each key has its own state', () => {
   const order = [done(1, add(2, 'x'), 2, [0, 1]), done(1, read('y'), 0, [2, 3])]
   assert.is(violationInOrder(order, counterModel()), undefined)
 })
@@ -88,6 +88,7 @@ test('the explanation of a violation shows the operations before it', () => {
     done(3, read(), 3, [2, 3]),
     done(3, read(), 2, [4, 5]),
   ]
+
   assert.is(
     violationInOrder(order, counterModel()),
     `

@@ -12,7 +12,7 @@ export interface RandomHistory<Input, Output> {
   readonly input: (random: Random) => Input
   readonly perform: Perform<Input, Output>
 
-  /** One in this many operations has an unknown outcome. With 0, none has. */
+  /** One in this many operations has an unknown outcome. With 0, all outcomes are known. */
   readonly unknownOneIn: number
 
   /**
@@ -49,6 +49,7 @@ export function spoil<Input, Output>(
 ): RecordedOperation<Input, Output>[] {
   const completed = history.filter(isCompleted)
   if (completed.length === 0) return [...history]
+
   const victim = random.pick(completed)
   const donor = random.pick(completed)
   return history.map((operation) => (operation === victim ? { ...victim, output: donor.output } : operation))

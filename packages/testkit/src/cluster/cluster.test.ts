@@ -46,7 +46,7 @@ test('with two_node and without wait_for_all, one of two nodes is quorate', () =
  * Builds a packet as the relay receives it, by default for node 2. `transport` is the inner UDP or TCP
  * packet.
  */
-function packet(
+function buildPacket(
   protocol: number,
   transport: Buffer,
   { to = hardwareAddressOf(2), fragment = 0 } = {},
@@ -54,6 +54,7 @@ function packet(
   const vxlan = Buffer.from('0800000000000500', 'hex')
   const ethernet = Buffer.from(`${to.replaceAll(':', '')}0200000000010800`, 'hex')
   const ip = Buffer.from('450000000000000040000000' + '0a0000010a000002', 'hex')
+
   ip.writeUInt16BE(20 + transport.length, 2)
   ip.writeUInt16BE(fragment, 6)
   ip[9] = protocol
@@ -64,13 +65,14 @@ function packet(
 function receiverSum(protocol: number, transport: Buffer): number {
   const padded = Buffer.concat([transport, Buffer.alloc(transport.length % 2)])
   const pseudo = Buffer.from(`0a0000010a000002${protocol.toString(16).padStart(4, '0')}`, 'hex')
-  const all = Buffer.concat([pseudo, padded])
+  const bytes = Buffer.concat([pseudo, padded])
+
   let total = transport.length
-  for (let at = 0; at < all.length; at += 2) total += all.readUInt16BE(at)
+  for (let offset = 0; offset < bytes.length; offset += 2) total += bytes.readUInt16BE(offset)
   return total % 0xffff || 0xffff
 }
 
-const transportAt = 8 + 14 + 20
+const transportOffset = 8 + 14 + 20
 
 for (const payload of ['', 'x', 'even', 'Grüße']) {
   test(`a UDP packet gets a valid checksum: "${payload}"`, () => {
@@ -82,42 +84,42 @@ for (const payload of ['', 'x', 'even', 'Grüße']) {
       body,
     ])
 
-    const whole = packet(17, udp)
-    completeChecksum(whole)
+    const frame = buildPacket(17, udp)
+    completeChecksum(frame)
 
-    assert.is(receiverSum(17, whole.subarray(transportAt)), 0xffff)
+    assert.is(receiverSum(17, frame.subarray(transportOffset)), 0xffff)
   })
 }
 
 test('a TCP packet gets a valid checksum', () => {
   const tcp = Buffer.concat([Buffer.alloc(20, 7), Buffer.from('payload')])
-  const whole = packet(6, tcp)
+  const frame = buildPacket(6, tcp)
 
-  completeChecksum(whole)
+  completeChecksum(frame)
 
-  assert.is(receiverSum(6, whole.subarray(transportAt)), 0xffff)
+  assert.is(receiverSum(6, frame.subarray(transportOffset)), 0xffff)
 })
 
 test('fragments, other protocols and truncated packets are not changed', () => {
   const udp = Buffer.from('1f901b5800081480', 'hex')
-  for (const whole of [
-    packet(17, udp, { fragment: 0x2000 }),
-    packet(1, udp),
-    packet(17, udp).subarray(0, 44),
+  for (const frame of [
+    buildPacket(17, udp, { fragment: 0x2000 }),
+    buildPacket(1, udp),
+    buildPacket(17, udp).subarray(0, 44),
   ]) {
-    const before = Buffer.from(whole)
-    completeChecksum(whole)
-    assert.equal(whole, before)
+    const before = Buffer.from(frame)
+    completeChecksum(frame)
+    assert.equal(frame, before)
   }
 })
 
 test('the target of a frame is the node that has the destination address', () => {
-  assert.is(readTargetId(packet(17, Buffer.alloc(8))), 2)
+  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8))), 2)
 })
 
 test('multicast frames, and frames to an address that nobody has, have no target', () => {
-  assert.is(readTargetId(packet(17, Buffer.alloc(8), { to: hardwareAddressOf(255) })), undefined)
-  assert.is(readTargetId(packet(17, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
+  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8), { to: hardwareAddressOf(255) })), undefined)
+  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
   assert.is(readTargetId(Buffer.alloc(10)), undefined)
 })
 
@@ -125,14 +127,14 @@ test('fields that an impairment omits are 0', () => {
   assert.equal(completeImpairment({ delayMs: 5 }), { delayMs: 5, jitterMs: 0, lossRatio: 0 })
 })
 
-test('a negative time and a ratio above 1 are refused', () => {
+test('negative times and ratios above 1 are rejected', () => {
   assert.throws(() => completeImpairment({ delayMs: -1 }), /delayMs is -1/)
   assert.throws(() => completeImpairment({ jitterMs: Number.NaN }), /jitterMs is NaN/)
   assert.throws(() => completeImpairment({ lossRatio: 20 }), /lossRatio is 20/)
 })
 
 /** Output of corosync-quorumtool 3.1.7. */
-const printed = `Quorum information
+const quorumtoolOutput = `Quorum information
 ------------------
 Date:             Sat Nov 21 11:11:01 2026
 Quorum provider:  corosync_votequorum
@@ -157,7 +159,7 @@ Membership information
 `
 
 test('the ring status has the ring, its members in ascending order, and the quorum', () => {
-  assert.equal(parseRingStatus(printed), { ringId: '1.2c', members: [2, 10], quorate: false })
+  assert.equal(parseRingStatus(quorumtoolOutput), { ringId: '1.2c', members: [2, 10], quorate: false })
 })
 
 test('parseRingStatus returns undefined for an error message of corosync-quorumtool', () => {
@@ -170,14 +172,14 @@ test('nodes agree if they name the same ring with exactly the wanted members', (
   assert.ok(isRingOf([ring, ring], [2, 1]))
 })
 
-test('nodes do not agree if a ring id or a member differs, or an answer is missing', () => {
+test('nodes do not agree if a ring id or a member differs, or a response is missing', () => {
   assert.not(isRingOf([ring, { ...ring, ringId: '1.30' }], [1, 2]))
   assert.not(isRingOf([ring, { ...ring, members: [1, 2, 3] }], [1, 2]))
   assert.not(isRingOf([ring, undefined], [1, 2]))
   assert.not(isRingOf([undefined, undefined], [1, 2]))
 })
 
-async function errorOf(promise: Promise<unknown>): Promise<string> {
+async function catchMessage(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'no error',
     (error: Error) => error.message,
@@ -186,7 +188,6 @@ async function errorOf(promise: Promise<unknown>): Promise<string> {
 
 test('`waitFor` returns the first value that is not undefined, even 0', async () => {
   const found = [undefined, undefined, 0]
-
   const look = (): number | undefined => found.shift()
 
   assert.is(await waitFor({ what: 'it', timeoutMs: 60_000, intervalMs: 1, look, seen: () => '' }), 0)
@@ -194,19 +195,19 @@ test('`waitFor` returns the first value that is not undefined, even 0', async ()
 
 test('the error of `waitFor` says what was awaited, how long, and what was seen', async () => {
   const wait = { what: 'the moon', timeoutMs: 20, intervalMs: 5, look: () => undefined, seen: () => 'clouds' }
-  assert.is(await errorOf(waitFor(wait)), 'Waited 20 ms for the moon.\nclouds')
+  assert.is(await catchMessage(waitFor(wait)), 'Waited 20 ms for the moon.\nclouds')
 })
 
-test('an error of `look` ends the wait', async () => {
+test('`waitFor` rejects if its `look` callback throws', async () => {
   const look = (): never => {
     throw new Error('blind')
   }
-  assert.is(await errorOf(waitFor({ what: 'it', timeoutMs: 60_000, look, seen: () => '' })), 'blind')
+  assert.is(await catchMessage(waitFor({ what: 'it', timeoutMs: 60_000, look, seen: () => '' })), 'blind')
 })
 
 test('`within` rejects if the promise takes too long, and otherwise passes on its result or error', async () => {
-  assert.is(await errorOf(within(new Promise(() => {}), 'ever', 10)), 'Waited 10 ms for ever.')
-  assert.is(await errorOf(within(Promise.reject(new Error('own')), 'it')), 'own')
+  assert.is(await catchMessage(within(new Promise(() => {}), 'ever', 10)), 'Waited 10 ms for ever.')
+  assert.is(await catchMessage(within(Promise.reject(new Error('own')), 'it')), 'own')
   assert.is(await within(Promise.resolve(1), 'it'), 1)
 })
 

@@ -1,4 +1,4 @@
-// Reading, changing and writing a corosync.conf as data.
+// Tests reading, changing and writing a corosync.conf as data.
 
 import { suite, test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -43,39 +43,39 @@ quorum {
 }
 `
 
-function parsed(): CorosyncConf {
+function parseSample(): CorosyncConf {
   return parseCorosyncConf(text)
 }
 
 const reading = suite('corosync.conf, reading by path')
 
 reading('finds a key in a section', () => {
-  assert.is(parsed().get('totem.token'), '3000')
+  assert.is(parseSample().get('totem.token'), '3000')
 })
 
 reading('finds a key in a nested section', () => {
-  assert.is(parsed().get('quorum.device.model'), 'net')
+  assert.is(parseSample().get('quorum.device.model'), 'net')
 })
 
 reading('selects nodes by position', () => {
-  assert.is(parsed().get('nodelist.node.0.ring0_addr'), '10.0.0.1')
-  assert.is(parsed().get('nodelist.node.1.ring0_addr'), 'fd00::2')
+  assert.is(parseSample().get('nodelist.node.0.ring0_addr'), '10.0.0.1')
+  assert.is(parseSample().get('nodelist.node.1.ring0_addr'), 'fd00::2')
 })
 
 reading('selects interfaces by link number, which is 0 by default', () => {
-  assert.is(parsed().get('totem.interface.0.mcastport'), '5405')
-  assert.is(parsed().get('totem.interface.1.mcastport'), '5407')
+  assert.is(parseSample().get('totem.interface.0.mcastport'), '5405')
+  assert.is(parseSample().get('totem.interface.1.mcastport'), '5407')
 })
 
 reading('selects loggers by subsystem', () => {
-  assert.is(parsed().get('logging.logger_subsys.QUORUM.debug'), 'on')
-  assert.is(parsed().get('logging.logger_subsys.TOTEM.debug'), undefined)
+  assert.is(parseSample().get('logging.logger_subsys.QUORUM.debug'), 'on')
+  assert.is(parseSample().get('logging.logger_subsys.TOTEM.debug'), undefined)
 })
 
 reading('returns undefined for a missing key', () => {
-  assert.is(parsed().get('totem.consensus'), undefined)
-  assert.is(parsed().get('nodelist.node.2.nodeid'), undefined)
-  assert.is(parsed().get('resources.watchdog'), undefined)
+  assert.is(parseSample().get('totem.consensus'), undefined)
+  assert.is(parseSample().get('nodelist.node.2.nodeid'), undefined)
+  assert.is(parseSample().get('resources.watchdog'), undefined)
 })
 
 reading('returns the last value of a repeated key, even from another section of the same name', () => {
@@ -84,7 +84,7 @@ reading('returns the last value of a repeated key, even from another section of 
 })
 
 reading('lists repeated sections in order', () => {
-  const ids = parsed()
+  const ids = parseSample()
     .sections('nodelist.node')
     .map(({ entries }) => entries[0])
   assert.equal(ids, [
@@ -97,13 +97,13 @@ reading.run()
 
 const writing = suite('corosync.conf, writing by path')
 
-writing('replaces a value in its place and keeps everything else', () => {
-  const conf = parsed().set('nodelist.node.1.ring0_addr', '10.0.0.2')
+writing('replaces a value in place and keeps everything else', () => {
+  const conf = parseSample().set('nodelist.node.1.ring0_addr', '10.0.0.2')
   assert.is(formatCorosyncConf(conf), text.replace('fd00::2', '10.0.0.2'))
 })
 
 writing('appends a new key to its section', () => {
-  const conf = parsed().set('quorum.device.votes', 1)
+  const conf = parseSample().set('quorum.device.votes', 1)
   assert.is(formatCorosyncConf(conf), text.replace('model: net\n', 'model: net\n        votes: 1\n'))
 })
 
@@ -119,8 +119,8 @@ writing('creates missing sections, with the link number or subsystem that select
   )
 })
 
-writing('adds a node at the next position, and refuses to skip one', () => {
-  const conf = parsed().set('nodelist.node.2.nodeid', 3)
+writing('adds a node at the next position, and rejects a gap', () => {
+  const conf = parseSample().set('nodelist.node.2.nodeid', 3)
   assert.is(conf.get('nodelist.node.2.nodeid'), '3')
   assert.throws(() => conf.set('nodelist.node.4.nodeid', 5), /next free position is nodelist\.node\.3/)
 })
@@ -133,15 +133,15 @@ writing('removes every line of a key and nothing else', () => {
   assert.is(formatCorosyncConf(conf), 'totem {\n    version: 2\n}\n')
 })
 
-writing('refuses values that Corosync would read differently', () => {
-  assert.throws(() => parsed().set('totem.cluster_name', 'a{b'), RangeError)
-  assert.throws(() => parsed().set('totem.cluster_name', 'a\ntoken: 1'), RangeError)
-  assert.throws(() => parsed().set('totem.cluster_name', ' a'), RangeError)
-  assert.throws(() => parsed().set('totem.to:ken', '1'), RangeError)
-  assert.throws(() => parsed().set('totem.cluster_name', 'a'.repeat(500)), RangeError)
+writing('rejects values that Corosync would read differently', () => {
+  assert.throws(() => parseSample().set('totem.cluster_name', 'a{b'), RangeError)
+  assert.throws(() => parseSample().set('totem.cluster_name', 'a\ntoken: 1'), RangeError)
+  assert.throws(() => parseSample().set('totem.cluster_name', ' a'), RangeError)
+  assert.throws(() => parseSample().set('totem.to:ken', '1'), RangeError)
+  assert.throws(() => parseSample().set('totem.cluster_name', 'a'.repeat(500)), RangeError)
 })
 
-writing('refuses to create sections that Corosync could not read, and changes nothing', () => {
+writing('rejects sections that Corosync could not read, and changes nothing', () => {
   for (const path of ['a{b.c', 'a}\nb.c', 'totem..token', 'logging.logger_subsys.A{B.debug']) {
     const conf = new CorosyncConf()
     assert.throws(() => conf.set(path, 'on'), RangeError)
@@ -151,7 +151,7 @@ writing('refuses to create sections that Corosync could not read, and changes no
 
 writing.run()
 
-function errorIn(text: string): CorosyncConfError {
+function catchParseError(text: string): CorosyncConfError {
   try {
     parseCorosyncConf(text)
   } catch (error) {
@@ -176,7 +176,7 @@ test('the parser ends a key at the first colon', () => {
 })
 
 test('a line with a brace opens a section even if the brace follows a colon, as in Corosync', () => {
-  assert.is(errorIn('totem {\n  a: b{c\n}').line, 2)
+  assert.is(catchParseError('totem {\n  a: b{c\n}').line, 2)
 })
 
 test('parsing and formatting keep an empty value', () => {
@@ -220,7 +220,7 @@ const mistakes = [
 
 for (const [text, line, problem] of mistakes) {
   test(`the error names the line and the mistake: ${JSON.stringify(text.slice(0, 40))}`, () => {
-    const error = errorIn(text)
+    const error = catchParseError(text)
 
     assert.is(error.line, line)
     assert.match(error.message, problem)

@@ -34,7 +34,7 @@ const leases = defineMachine({
   },
 })
 
-test('commands are applied at once, and have the submitting node as their origin', () => {
+test('commands are applied immediately, and have the submitting node as their origin', () => {
   const stage = new MachineStage(leases, { nodeids: [1, 2], startMs: 5000 })
 
   is(stage.submit.acquire({ name: 'a', forMs: 10 }), 5000)
@@ -46,7 +46,6 @@ test('commands are applied at once, and have the submitting node as their origin
 
 test('the changes of a rejected command are undone, and the rejection is thrown', () => {
   const stage = new MachineStage(leases)
-
   stage.submit.acquire({ name: 'a', forMs: 10 })
 
   throws(
@@ -58,10 +57,10 @@ test('the changes of a rejected command are undone, and the rejection is thrown'
 
 test('advance runs each timer at its own time', () => {
   const stage = new MachineStage(leases, { startMs: 1000 })
-
   stage.submit.acquire({ name: 'a', forMs: 30 })
   stage.submit.acquire({ name: 'b', forMs: 20 })
   stage.takeEvents()
+
   stage.advance(19)
   equal(stage.takeEvents(), [])
 
@@ -73,7 +72,7 @@ test('advance runs each timer at its own time', () => {
   is(stage.nowMs, 1119)
 })
 
-test('a cron timer fires again after its function has thrown, and events of other timers in the same log entry are kept', () => {
+test('a cron timer that throws fires again, and other timers in the same entry keep their events', () => {
   const machine = defineMachine({
     name: 'failing',
     version: 1,
@@ -101,7 +100,7 @@ test('a cron timer fires again after its function has thrown, and events of othe
   }
 })
 
-test('a timer that endlessly schedules itself for the present time is an error', () => {
+test('a timer that endlessly reschedules itself without a delay is an error', () => {
   const machine = defineMachine({
     name: 'busy',
     version: 1,
@@ -133,6 +132,7 @@ test('a test chooses the outcome of an effect', () => {
 
   const stage = new MachineStage(machine)
   for (const job of ['a', 'b', 'c']) stage.submit.run(job)
+
   stage.endEffect('b', { status: 'done', result: 5 })
   stage.advance(1_000_000)
   stage.endEffect('a', { status: 'lost' })
@@ -199,9 +199,9 @@ test('equal commands give equal digests, and different commands different ones',
 
 test('timers fire late if they are due while the group has no quorum', () => {
   const stage = new MachineStage(leases, { startMs: 5000 })
-
   stage.submit.acquire({ name: 'a', forMs: 10 })
   stage.takeEvents()
+
   stage.loseQuorum(1000)
   equal(stage.takeEvents(), [])
 

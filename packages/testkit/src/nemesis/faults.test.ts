@@ -1,4 +1,4 @@
-// Tests the schedule of faults, and the effect of several faults at once on each node.
+// Tests the schedule of faults, and the effect of concurrent faults on each node.
 
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'
@@ -28,47 +28,44 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
-
     equal(new Set(faults.map(({ kind }) => kind)).size, 14)
 
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
-      Array.from({ length: nodes }, (_, place) => place + 1),
+      Array.from({ length: nodes }, (_, index) => index + 1),
     )
   }
 })
 
-test('all processes are killed at once only if replicas have a storage', () => {
-  const kindsOf = (durable: boolean) => new Set(faultsOf(draw(1, 3, durable)).map(({ kind }) => kind))
-  ok(kindsOf(true).has('kill-all'))
-  not.ok(kindsOf(false).has('kill-all'))
+test('`kill-all` is drawn only if replicas are durable', () => {
+  const drawKinds = (durable: boolean) => new Set(faultsOf(draw(1, 3, durable)).map(({ kind }) => kind))
+  ok(drawKinds(true).has('kill-all'))
+  not.ok(drawKinds(false).has('kill-all'))
 })
 
-test('faults are sorted by their beginning, may overlap, and have a duration', () => {
+test('faults are sorted by start time, may overlap, and have a duration', () => {
   const episodes = draw(2, 3)
 
   ok(episodes.some(({ faults: [first, second] }) => first && second && first.lastsMs > second.beginMs))
 
   for (const { faults } of episodes) {
-    const begins = faults.map(({ beginMs }) => beginMs)
+    const startTimes = faults.map(({ beginMs }) => beginMs)
     equal(
-      begins,
-      begins.toSorted((a, b) => a - b),
+      startTimes,
+      startTimes.toSorted((a, b) => a - b),
     )
     ok(faults.every(({ lastsMs }) => lastsMs > 0))
   }
 })
 
-test('an episode with `shifts` pauses one daemon: first only clients of other nodes send commands, then only those of its node', () => {
+test("an episode with `shifts` pauses one daemon, and runs the other nodes' clients before that node's", () => {
   const episodes = draw(4, 3).filter(({ shifts }) => shifts.length > 0)
-
   ok(episodes.length > 50)
 
   for (const { shifts, faults } of episodes) {
-    const [{ fault, lastsMs }, ...more] = faults as [ScheduledFault]
-
-    equal(more, [])
+    const [{ fault, lastsMs }, ...otherFaults] = faults as [ScheduledFault]
+    equal(otherFaults, [])
 
     const node = 'node' in fault ? fault.node : 0
     equal(
@@ -108,13 +105,13 @@ test('each pair of nodes gets broken, and no partition separates it', () => {
   equal(connectedGroups([1, 2, 3], faults), [[1, 2, 3]])
 })
 
-const fine = { daemon: 'running', replica: 'running', link: null, direct: null, mtuBytes: 1500 }
+const healthy = { daemon: 'running', replica: 'running', link: null, direct: null, mtuBytes: 1500 }
 const slow: LinkFault = { kind: 'slow', nodes: [1, 2], delayMs: 5, jitterMs: 0, lossRatio: 0 }
 const lossy: LinkFault = { kind: 'lossy', nodes: [1], delayMs: 0, jitterMs: 0, lossRatio: 0.1 }
 const split = (...groups: number[][]): Fault => ({ kind: 'split', groups })
 
 test('without faults, everything runs and all nodes reach each other', () => {
-  equal(nodeCondition(1, []), fine)
+  equal(nodeCondition(1, []), healthy)
   equal(connectedGroups([1, 2, 3], []), [[1, 2, 3]])
 })
 
@@ -124,9 +121,9 @@ test('a fault affects only its node, and `kill-node` kills both the daemon and t
     { kind: 'kill-node', node: 2 },
   ]
 
-  equal(nodeCondition(1, faults), { ...fine, replica: 'paused' })
-  equal(nodeCondition(2, faults), { ...fine, daemon: 'dead', replica: 'dead' })
-  equal(nodeCondition(3, faults), fine)
+  equal(nodeCondition(1, faults), { ...healthy, replica: 'paused' })
+  equal(nodeCondition(2, faults), { ...healthy, daemon: 'dead', replica: 'dead' })
+  equal(nodeCondition(3, faults), healthy)
 })
 
 test("`small-mtu` changes only its node's MTU, and the smallest MTU wins", () => {
@@ -134,7 +131,7 @@ test("`small-mtu` changes only its node's MTU, and the smallest MTU wins", () =>
     { kind: 'small-mtu', node: 3, mtuBytes: 1000 },
     { kind: 'small-mtu', node: 3, mtuBytes: 1400 },
   ]
-  equal([nodeCondition(1, faults), nodeCondition(3, faults)], [fine, { ...fine, mtuBytes: 1000 }])
+  equal([nodeCondition(1, faults), nodeCondition(3, faults)], [healthy, { ...healthy, mtuBytes: 1000 }])
 })
 
 test('episodes use both MTUs, and bystanders must survive 1,400 bytes', () => {
@@ -147,7 +144,7 @@ test('episodes use both MTUs, and bystanders must survive 1,400 bytes', () => {
   equal(collectMtus(singleFaults), new Set([1400]))
 })
 
-test('a process that is both paused and killed is dead, and is paused again when the kill has ended', () => {
+test('a process that is both paused and killed is dead, and is paused again once the kill is lifted', () => {
   const pause: Fault = { kind: 'pause-daemon', node: 1 }
 
   equal(nodeCondition(1, [pause, { kind: 'kill-daemon', node: 1 }]).daemon, 'dead')
@@ -158,11 +155,11 @@ test('a process that is both paused and killed is dead, and is paused again when
 test('kill-all kills the daemon and the replica of every node, whatever other faults there are', () => {
   const faults: Fault[] = [{ kind: 'kill-all' }, { kind: 'pause-node', node: 1 }]
   for (const node of [1, 2, 3]) {
-    equal(nodeCondition(node, faults), { ...fine, daemon: 'dead', replica: 'dead' })
+    equal(nodeCondition(node, faults), { ...healthy, daemon: 'dead', replica: 'dead' })
   }
 })
 
-test('with two partitions at once, nodes reach each other only if neither partition separates them', () => {
+test('with two concurrent partitions, nodes reach each other only if neither partition separates them', () => {
   equal(connectedGroups([1, 2, 3, 4], [split([1, 2], [3, 4]), split([2], [1, 3, 4])]), [[1], [2], [3, 4]])
   equal(connectedGroups([1, 2, 3, 4], [split([2], [1, 3, 4])]), [[1, 3, 4], [2]])
 })
@@ -173,7 +170,7 @@ test('if a node has two link faults, the later one applies', () => {
   equal(nodeCondition(2, [slow, lossy]).link, slow)
 
   const cut: LinkFault = { ...lossy, kind: 'cut-direct', lossRatio: 1 }
-  equal(nodeCondition(1, [slow, cut]), { ...fine, link: slow, direct: cut })
+  equal(nodeCondition(1, [slow, cut]), { ...healthy, link: slow, direct: cut })
 })
 
 test('at most a minority of the replicas may be blank at one time', () => {
@@ -183,7 +180,7 @@ test('at most a minority of the replicas may be blank at one time', () => {
     [5, 2],
   ] as const) {
     const budget = new KillBudget(voters)
-    const granted = Array.from({ length: voters }, (_, place) => budget.spend(place + 1))
+    const granted = Array.from({ length: voters }, (_, index) => budget.spend(index + 1))
     is(granted.filter(Boolean).length, lost)
   }
 })

@@ -18,7 +18,7 @@ class FakeProcess implements ControlledProcess {
   removeLeftovers(): void {}
 }
 
-test('untilFaultless starts a daemon that has ended by itself', async () => {
+test('untilFaultless restarts a daemon that exited unexpectedly', async () => {
   const daemon = new FakeProcess()
   const ignore = async (): Promise<void> => {}
   const cluster = { nodes: [{ id: 1, daemon }], partition: ignore, unimpair: ignore, setMtu: ignore }

@@ -1,5 +1,5 @@
-// Tests `Reconciler`. When faults begin or end, it moves a part of the cluster, such as a daemon, into
-// another condition.
+// Tests `Reconciler`, which moves a part of the cluster, such as a daemon, into a new condition whenever a
+// fault starts or stops.
 
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
@@ -38,7 +38,7 @@ class Part {
   }
 }
 
-test('`want` does not move a part that already has the condition, but `renew` moves even a part without faults', async () => {
+test('a part that already has the wanted condition is not moved, except by `reset`', async () => {
   const part = new Part()
 
   part.want('a')
@@ -75,7 +75,7 @@ test('a part moves back if its former condition is wanted again during a move', 
   equal(part.moves, ['b', 'a'])
 })
 
-test('a move that fails is reported, and repeated when its condition is wanted again', async () => {
+test('a failed move is reported, and retried when its condition is wanted again', async () => {
   const part = new Part()
 
   part.want('b')

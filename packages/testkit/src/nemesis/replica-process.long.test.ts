@@ -14,7 +14,7 @@ const node = {
 const program = fileURLToPath(new URL('./stopped-replica.test-support.ts', import.meta.url))
 const settings = { group: 'a', voters: [1] }
 
-test('waitForStatus fails at once if the replica has stopped, unless the test waits for exactly that', async () => {
+test('waitForStatus fails immediately if the replica has stopped, unless that is the awaited status', async () => {
   const replica = new ReplicaProcess(node, { program, settings })
 
   const error = await replica.waitForStatus('current', ({ primary }) => primary).catch(String)
@@ -37,7 +37,7 @@ test('an order fails if the process hangs', async () => {
   await replica.kill()
 })
 
-test('a replica waits for its daemon, but exits after an error that cannot pass, and each wait reports that', async () => {
+test('a replica waits for its daemon, but exits on a permanent error, which every pending wait reports', async () => {
   const replica = new ReplicaProcess(node, {
     program: fileURLToPath(new URL('./failing-replica.test-support.ts', import.meta.url)),
     settings,

@@ -4,13 +4,13 @@ import { Journal } from './journal.ts'
 import { play, type Workload } from './run.ts'
 import { NotJudged } from './wait-budget.ts'
 
-/** Plays one episode, and returns the phases that have begun. */
-async function playWith(mishaps: Record<string, (journal: Journal) => void>): Promise<[string, Journal]> {
+/** Plays one episode, and returns the phases that started. */
+async function playWith(hooks: Record<string, (journal: Journal) => void>): Promise<[string, Journal]> {
   const journal = new Journal(() => {})
   const phases: string[] = []
   const phase = (name: string) => async () => {
     phases.push(name)
-    mishaps[name]?.(journal)
+    hooks[name]?.(journal)
   }
   const nemesis = {
     play: async (_: number, between: (episode: number) => Promise<boolean>) =>
@@ -21,6 +21,7 @@ async function playWith(mishaps: Record<string, (journal: Journal) => void>): Pr
 
   const names = ['start', 'beforeEpisode', 'recover', 'judge', 'close']
   const workload = { nemesis, ...Object.fromEntries(names.map((name) => [name, phase(name)])) }
+
   await play(workload as unknown as Workload, journal, 0)
   return [phases.join(' '), journal]
 }
@@ -34,12 +35,12 @@ test('a workload goes through all phases', async () => {
   equal([phases, verdict], ['start beforeEpisode faults calm recover judge kill close', 'ok'])
 })
 
-test('after a violation, the run waits for no recovery, but still judges and closes', async () => {
+test('after a violation, the run skips recovery, but still checks the results and closes', async () => {
   const [phases] = await playWith({ faults: (journal) => journal.addViolation('A replica has crashed.') })
   is(phases, 'start beforeEpisode faults calm judge kill close')
 })
 
-test('a phase that fails never leaves the verdict ok, nor anything running', async () => {
+test('a failing phase never yields the verdict ok, and leaves nothing running', async () => {
   for (const name of ['start', 'beforeEpisode', 'faults', 'recover', 'judge']) {
     for (const [error, expected] of [
       [new Error('The group is stuck.'), 'violation'],

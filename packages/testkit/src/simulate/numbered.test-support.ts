@@ -31,8 +31,8 @@ class WrittenNumbers {
   check({ nodeid, storage }: ProcessContext): void {
     const commit = storage?.stored?.record.commit ?? 0
     const chains = storage?.stored?.entries.map(({ chain }) => Number(chain)) ?? []
-    const whole = chains.length === commit && chains.every((chain, place) => chain === place + 1)
-    if (!whole) this.violations.push(`node ${nodeid}: record ${commit}, entries ${chains}`)
+    const isConsistent = chains.length === commit && chains.every((chain, index) => chain === index + 1)
+    if (!isConsistent) this.violations.push(`node ${nodeid}: record ${commit}, entries ${chains}`)
     if (commit < this.completed) {
       this.violations.push(`node ${nodeid}: ${this.completed} writes completed, ${commit} found`)
     }
@@ -49,26 +49,26 @@ class WrittenNumbers {
 
 /** A process that sends and writes numbers, and logs its events. */
 class Numbered implements Subject {
-  readonly place: ProcessContext
+  readonly context: ProcessContext
   readonly events: TransportEvent[] = []
   readonly sent: string[] = []
   readonly #eventsBeforeSend: number[] = []
 
-  /** While this is true, the process answers events with messages and writes. */
+  /** While this is true, the process reacts to events with messages and writes. */
   isTalkative = true
 
   readonly #numbers: WrittenNumbers
   #number = 0
 
-  constructor(place: ProcessContext, numbers: WrittenNumbers) {
-    this.place = place
+  constructor(context: ProcessContext, numbers: WrittenNumbers) {
+    this.context = context
     this.#numbers = numbers
-    numbers.check(place)
+    numbers.check(context)
   }
 
   /** The log for the checks of the transport contract. */
   get log(): MemberLog {
-    const { nodeid, pid } = this.place
+    const { nodeid, pid } = this.context
     return {
       self: { nodeid, pid },
       events: this.events,
@@ -80,7 +80,8 @@ class Numbered implements Subject {
   event(event: TransportEvent): void {
     this.events.push(event)
     if (!this.isTalkative) return
-    const { random, clock } = this.place
+
+    const { random, clock } = this.context
     if (random.oneIn(event.type === 'message' ? 8 : 2)) this.say()
     if (event.type === 'view' && random.oneIn(2)) clock.setTimer(random.below(300), () => this.say())
     if (random.oneIn(4)) this.#write()
@@ -89,15 +90,16 @@ class Numbered implements Subject {
   /** Greets each connected member. */
   direct(event: DirectEvent): void {
     if (event.type !== 'connections' || !this.isTalkative) return
-    for (const member of event.members) this.place.sendTo(member, new Uint8Array([this.place.nodeid]))
+    for (const member of event.members) this.context.sendTo(member, new Uint8Array([this.context.nodeid]))
   }
 
   settle(): void {}
 
   say(): void {
-    const { nodeid, pid } = this.place
+    const { nodeid, pid } = this.context
     const bytes = new Uint8Array([nodeid, pid >> 8, pid & 255, this.#number >> 8, this.#number & 255])
-    if (!this.place.send(bytes)) return
+    if (!this.context.send(bytes)) return
+
     this.#number += 1
     this.sent.push(messageKey(bytes))
     this.#eventsBeforeSend.push(this.events.length)
@@ -106,9 +108,9 @@ class Numbered implements Subject {
   #write(): void {
     const write = this.#numbers.next()
     const number = this.#numbers.submitted
-    this.place.storage?.write(write, (error) => {
+    this.context.storage?.write(write, (error) => {
       if (error === undefined) this.#numbers.completed = number
-      else this.place.exit()
+      else this.context.exit()
     })
   }
 }
@@ -134,13 +136,14 @@ export function playNumbered(
     for (const process of current) if (process !== undefined) process.isTalkative = false
     return world.isAtRest
   }
+
   const result = runPlan({
     nodes,
     plan: wholePlan(seed, stepCount),
-    start: (place) => {
-      const process = new Numbered(place, numbers[place.nodeid] as WrittenNumbers)
+    start: (context) => {
+      const process = new Numbered(context, numbers[context.nodeid] as WrittenNumbers)
       processes.push(process)
-      current[place.nodeid] = process
+      current[context.nodeid] = process
       return process
     },
     client: (nodeid) => current[nodeid]?.say(),

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { playNumbered } from './numbered.test-support.ts'
 import { type RunOptions, runPlan, shrink, wholePlan } from './run.ts'
 
-const still: RunOptions['start'] = () => ({ event() {}, settle() {} })
+const startIdle: RunOptions['start'] = () => ({ event() {}, settle() {} })
 
 test('a run without a violation plays all its steps, and then the calm phase', () => {
   const { result } = playNumbered(1, 300)
@@ -17,13 +17,18 @@ test('a run without a violation plays all its steps, and then the calm phase', (
   assert.ok(result.nowMs > 0)
 })
 
-test('the first violation ends the run, and the steps after it are removed from the plan', () => {
+test('the first violation stops the run, and the steps after it are removed from the plan', () => {
   let steps = 0
   const afterStep = () => {
     if (++steps === 40) throw new Error('forty')
   }
 
-  const { violation, phase, plan } = runPlan({ plan: wholePlan(1, 300), nodes: 3, start: still, afterStep })
+  const { violation, phase, plan } = runPlan({
+    plan: wholePlan(1, 300),
+    nodes: 3,
+    start: startIdle,
+    afterStep,
+  })
 
   assert.is(violation, 'forty')
   assert.is(phase, 'faults')
@@ -47,14 +52,14 @@ test('an error that a process throws is a violation', () => {
 test('a run that does not recover in the calm phase fails', () => {
   const calm = { advance: () => false, stepsMax: 100, goal: 'an end' }
 
-  const { violation, phase } = runPlan({ plan: wholePlan(1, 10), nodes: 2, start: still, calm })
+  const { violation, phase } = runPlan({ plan: wholePlan(1, 10), nodes: 2, start: startIdle, calm })
 
   assert.is(violation, 'The run did not reach an end within 100 steps.')
   assert.is(phase, 'calm')
 })
 
 test('a failing run is shrunk to the steps that it needs', () => {
-  const fails = (plan: RunOptions['plan']) => {
+  const play = (plan: RunOptions['plan']) => {
     const afterStep: RunOptions['afterStep'] = ({ environment: { statistics } }) => {
       if (statistics.of('daemon died') > 1 && statistics.of('message lost at a merge') > 0) {
         throw new Error('both')
@@ -63,17 +68,18 @@ test('a failing run is shrunk to the steps that it needs', () => {
     return playNumbered(0, 0, { nodes: 3, plan, afterStep })
   }
 
-  const seed = Array.from({ length: 100 }, (_, each) => each).find(
-    (each) => fails(wholePlan(each, 1500)).result.violation === 'both',
+  const seed = Array.from({ length: 100 }, (_, index) => index).find(
+    (candidate) => play(wholePlan(candidate, 1500)).result.violation === 'both',
   )
   assert.is.not(seed, undefined)
 
-  const failing = (plan: RunOptions['plan']) => {
-    const { violation, phase } = fails(plan).result
+  const isFailing = (plan: RunOptions['plan']) => {
+    const { violation, phase } = play(plan).result
     return violation === 'both' && phase === 'faults'
   }
-  const { plan, isMinimal } = shrink(fails(wholePlan(seed ?? 0, 1500)).result.plan, failing)
-  assert.ok(failing(plan))
+  const { plan, isMinimal } = shrink(play(wholePlan(seed ?? 0, 1500)).result.plan, isFailing)
+
+  assert.ok(isFailing(plan))
   assert.ok(isMinimal)
   assert.ok(plan.steps.length < 60, `${plan.steps.length} steps are left`)
 })

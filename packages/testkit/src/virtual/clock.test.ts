@@ -35,12 +35,12 @@ async function openAll(clock: VirtualClock): Promise<Alarm[]> {
     }),
   )
 
-  // A group begins after a timeout, which expires only if the clock is moved.
+  // A group starts after a timeout, which expires only if the clock is moved.
   await clock.advance(1000)
   return Promise.all(opening)
 }
 
-test('replicas do the work of a day in a moment, and each timer fires at its own time', async () => {
+test('replicas run through a virtual day in an instant, and each timer fires on time', async () => {
   const clock = new VirtualClock()
   const replicas = await openAll(clock)
   const [first] = replicas as [Alarm]
@@ -77,22 +77,22 @@ test('a cron expression fires on all replicas, even after the member that comput
   await Promise.all([second.close(), third.close()])
 })
 
-test('a cron expression that is not valid is reported, and its timer ends', async () => {
+test('an invalid cron expression is reported, and its timer is cancelled', async () => {
   const clock = new VirtualClock()
   const replicas = await openAll(clock)
-  const texts: string[] = []
+  const messages: string[] = []
 
   for (const replica of replicas) {
     replica.on('warning', (warning) => {
-      if ('text' in warning) texts.push(warning.text)
+      if ('text' in warning) messages.push(warning.text)
     })
   }
 
   await replicas[0]?.submit.every('99 * * * *')
   await clock.advance(hourMs)
 
-  is(texts.length, 1)
-  match(texts[0] as string, /The cron expression '99 \* \* \* \*' is not valid/)
+  is(messages.length, 1)
+  match(messages[0] as string, /The cron expression '99 \* \* \* \*' is not valid/)
 
   await Promise.all(replicas.map((replica) => replica.close()))
 })

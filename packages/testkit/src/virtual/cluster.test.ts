@@ -21,7 +21,7 @@ const startCounters = (driftMax = 0) =>
     start: (ports) => openReplica({ ...ports, machine: counter, group: 'counter', voters: nodes }),
   })
 
-test('disks keep their content when all processes are killed at once', async () => {
+test('disks keep their content when all processes are killed together', async () => {
   const cluster = await startCounters()
 
   is(await cluster.service(2).submit.add(3), 3)
@@ -36,7 +36,7 @@ test('disks keep their content when all processes are killed at once', async () 
   await cluster.close()
 })
 
-test('a paused process applies no commands, and catches up when it continues', async () => {
+test('a paused process applies no commands, and catches up when it resumes', async () => {
   const cluster = await startCounters()
   const first = cluster.service(1)
   const third = cluster.service(3)
@@ -56,7 +56,7 @@ test('a paused process applies no commands, and catches up when it continues', a
   await cluster.close()
 })
 
-test('a service that is closed can be started again, even with clocks of different speeds', async () => {
+test('a closed service can be restarted, even if clocks run at different speeds', async () => {
   const cluster = await startCounters(0.01)
 
   await cluster.service(1).submit.add(1)

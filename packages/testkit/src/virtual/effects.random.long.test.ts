@@ -24,15 +24,15 @@ import type { VirtualProcess } from './process.ts'
 const test = suite('effects under random faults')
 
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 200 : 6
-const seedAlone = process.env['QUORATE_SEED']
+const onlySeed = process.env['QUORATE_SEED']
 
 /** Labels that the effects need. The replica of node 1 never has any. */
-const labelsOfJobs: Readonly<Record<string, readonly string[]>> = {
+const jobLabels: Readonly<Record<string, readonly string[]>> = {
   'job 0': ['a'],
   'job 1': ['a', 'b'],
   'job 2': ['b'],
 }
-const labelsOfNodes: Readonly<Record<number, readonly string[]>> = { 1: [], 2: ['a'], 3: ['a', 'b'] }
+const nodeLabels: Readonly<Record<number, readonly string[]>> = { 1: [], 2: ['a'], 3: ['a', 'b'] }
 
 const machine = defineMachine({
   name: 'jobs',
@@ -42,7 +42,7 @@ const machine = defineMachine({
     work: {
       timeoutMs: 50_000,
       retry: { attempts: 2, backoffMs: 500 },
-      labels: (key: string) => labelsOfJobs[key] ?? [],
+      labels: (key: string) => jobLabels[key] ?? [],
       done(state, key: string, outcome: EffectOutcome) {
         state.ended[key] = [...(state.ended[key] ?? []), outcome.status]
       },
@@ -74,15 +74,15 @@ const leapEveryMs = 30_000
 
 class Run {
   readonly #random: Random
-  readonly #begun = new Set<StartedAttempt>()
+  readonly #running = new Set<StartedAttempt>()
 
-  /** Highest token with which somebody has worked, by key. */
+  /** Highest fencing token that was used so far, by effect key. */
   readonly #tokens = new Map<string, number>()
 
   readonly problems: string[] = []
   #leaptAtMs = 0
 
-  /** Number of attempts that ended because their process had lost the lease. */
+  /** Number of attempts that were aborted because their process had lost the lease. */
   lost = 0
 
   constructor(seed: number) {
@@ -97,7 +97,7 @@ class Run {
       for (const [nodeid, replica] of cluster.services) {
         this.#submit(replica)
         if (this.#random.oneIn(4)) {
-          replica.setLabels(labelsOfNodes[nodeid]?.filter(() => this.#random.oneIn(2)) ?? [])
+          replica.setLabels(nodeLabels[nodeid]?.filter(() => this.#random.oneIn(2)) ?? [])
         }
       }
 
@@ -109,7 +109,7 @@ class Run {
     }
 
     await cluster.repair()
-    for (const [nodeid, replica] of cluster.services) replica.setLabels(labelsOfNodes[nodeid] ?? [])
+    for (const [nodeid, replica] of cluster.services) replica.setLabels(nodeLabels[nodeid] ?? [])
     const replicas = [...cluster.services.values()]
     for (let seconds = 0; seconds < 600 && !isAtRest(replicas); seconds += 10) {
       await cluster.clock.advance(10_000)
@@ -119,7 +119,6 @@ class Run {
     for (const state of others) equal(state, first, 'all replicas have the same state')
 
     const { started = {}, ended = {} } = first ?? {}
-
     for (const [key, count] of Object.entries(started)) {
       if (ended[key]?.length !== count) {
         this.problems.push(`${key} was started ${count} times, but its outcomes are: ${ended[key]}`)
@@ -149,14 +148,14 @@ class Run {
   }
 
   /** Works in steps. Checks before each step whether it may continue, as a careful handler does. */
-  async #work(begun: StartedAttempt): Promise<string> {
-    const { process, key, attempt } = begun
-    this.#begun.add(begun)
+  async #work(started: StartedAttempt): Promise<string> {
+    const { process, key, attempt } = started
+    this.#running.add(started)
 
     try {
       for (let steps = this.#random.below(30); steps > 0; steps--) {
         attempt.signal.throwIfAborted()
-        this.#checkAlone(begun)
+        this.#checkAlone(started)
         await new Promise<void>((resolve) => {
           process.setTimer(this.#random.below(2000), resolve)
         })
@@ -167,13 +166,13 @@ class Run {
       if (/lease has expired/.test(String(error))) this.lost += 1
       throw error
     } finally {
-      this.#begun.delete(begun)
+      this.#running.delete(started)
     }
   }
 
-  #checkAlone(begun: StartedAttempt): void {
-    const { process, key, attempt } = begun
-    if (labelsOfJobs[key]?.some((label) => !labelsOfNodes[process.nodeid]?.includes(label))) {
+  #checkAlone(started: StartedAttempt): void {
+    const { process, key, attempt } = started
+    if (jobLabels[key]?.some((label) => !nodeLabels[process.nodeid]?.includes(label))) {
       this.problems.push(`${key}: node ${process.nodeid} lacks a label`)
     }
 
@@ -181,8 +180,13 @@ class Run {
     if (attempt.token < highest) this.problems.push(`${key}: token ${attempt.token} follows ${highest}`)
     this.#tokens.set(key, attempt.token)
 
-    for (const other of this.#begun) {
-      if (other !== begun && other.key === key && other.process.isRunning && !other.attempt.signal.aborted) {
+    for (const other of this.#running) {
+      if (
+        other !== started &&
+        other.key === key &&
+        other.process.isRunning &&
+        !other.attempt.signal.aborted
+      ) {
         this.problems.push(`${key}: the tokens ${attempt.token} and ${other.attempt.token} are valid at once`)
       }
     }
@@ -196,15 +200,13 @@ function isAtRest(replicas: readonly Jobs[]): boolean {
   return Object.entries(first.started).every(([key, count]) => first.ended[key]?.length === count)
 }
 
-test('no two processes may perform an effect at the same time, and each effect ends once', async () => {
-  const seeds =
-    seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
+test('no two processes may perform an effect at the same time, and each effect completes exactly once', async () => {
+  const seeds = onlySeed === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(onlySeed)]
   const seen = new Set<string>()
   let lost = 0
 
   for (const seed of seeds) {
     const run = new Run(seed)
-
     const ended = await run.play()
 
     equal(run.problems, [], `Seed ${seed}`)
@@ -213,7 +215,7 @@ test('no two processes may perform an effect at the same time, and each effect e
     lost += run.lost
   }
 
-  if (seedAlone !== undefined) return
+  if (onlySeed !== undefined) return
 
   ok(lost >= runs, `only ${lost} attempts lost their lease`)
   for (const status of ['done', 'failed', 'stopped']) {

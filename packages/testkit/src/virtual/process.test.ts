@@ -11,6 +11,7 @@ async function pausedProcess(act: (process: VirtualProcess) => void): Promise<Vi
   const clock = new VirtualClock()
   const process = new VirtualProcess(1, clock, 1, () => {})
   for (const delayMs of [1, 2]) process.setTimer(delayMs, () => act(process))
+
   process.pause()
   await clock.advance(10)
   return process

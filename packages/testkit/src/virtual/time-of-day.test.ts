@@ -1,4 +1,4 @@
-// Tests a group whose clocks were wrong when it began, and are then corrected.
+// Tests a group whose clocks were wrong when it started, and are later corrected.
 
 import { defineMachine, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
 import { suite } from 'uvu'
@@ -25,17 +25,18 @@ const leases = defineMachine({
   },
 })
 
-const rightMs = Date.UTC(2026, 6)
+const correctMs = Date.UTC(2026, 6)
 
-for (const wrongMs of [-90_000, 90_000]) {
-  test(`clocks that are wrong by ${wrongMs} ms are corrected: the time of day follows, and leases keep their length`, async () => {
-    const clocks = [1, 2, 3].map(() => new VirtualClock(rightMs + wrongMs))
+for (const skewMs of [-90_000, 90_000]) {
+  test(`when a clock skew of ${skewMs} ms is corrected, the time of day follows, and leases keep their length`, async () => {
+    const clocks = [1, 2, 3].map(() => new VirtualClock(correctMs + skewMs))
     const advance = async (ms: number): Promise<void> => {
       for (let passed = 0; passed < ms; passed += 100) for (const clock of clocks) await clock.advance(100)
     }
+
     const network = new MemoryNetwork({ nodes: [1, 2, 3] })
-    const opening = clocks.map((clock, place) => {
-      const transport = network.node(place + 1)
+    const opening = clocks.map((clock, index) => {
+      const transport = network.node(index + 1)
       return openReplica({ machine: leases, group: 'leases', transport, voters: [1, 2, 3], clock })
     })
     await advance(1000)
@@ -43,12 +44,12 @@ for (const wrongMs of [-90_000, 90_000]) {
     const [replica] = replicas as [Replica<typeof leases>]
 
     const before = await replica.submit.times(null)
-    const errorMs = (timeOfDay: number, passedMs: number) => timeOfDay - rightMs - 1000 - passedMs
-    ok(Math.abs(errorMs(before.timeOfDay, 0) - wrongMs) < 250)
+    const errorMs = (timeOfDay: number, passedMs: number) => timeOfDay - correctMs - 1000 - passedMs
+    ok(Math.abs(errorMs(before.timeOfDay, 0) - skewMs) < 250)
 
     await replica.submit.take(10_000)
     await advance(3000)
-    for (const clock of clocks) clock.setWall(rightMs + clock.monotonicMs())
+    for (const clock of clocks) clock.setWall(correctMs + clock.monotonicMs())
     await advance(2000)
     const after = await replica.submit.times(null)
     ok(Math.abs(errorMs(after.timeOfDay, 5000)) < 250, `wrong by ${errorMs(after.timeOfDay, 5000)} ms`)
@@ -59,12 +60,14 @@ for (const wrongMs of [-90_000, 90_000]) {
       replicas.map(({ state }) => state.isHeld),
       [true, true, true],
     )
+
     await advance(600)
     equal(
       replicas.map(({ state }) => state.isHeld),
       [false, false, false],
     )
-    await Promise.all(replicas.map((each) => each.close()))
+
+    await Promise.all(replicas.map((member) => member.close()))
   })
 }
 

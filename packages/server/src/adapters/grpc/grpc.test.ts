@@ -1,5 +1,5 @@
-// Only a service that speaks gRPC accepts HTTP/2. The tests of etcd's API, in services/store, cover the
-// calls.
+// Only a service that speaks gRPC accepts HTTP/2. The calls themselves are covered by the etcd API tests in
+// services/store.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -30,7 +30,7 @@ async function startsSession(socket: Socket): Promise<boolean> {
 }
 
 /** Returns whether the TLS handshake succeeds for a client that offers only HTTP/2. */
-async function negotiates(port: number, ca: string): Promise<boolean> {
+async function negotiatesHttp2(port: number, ca: string): Promise<boolean> {
   const socket = connectTls({ port, host: '127.0.0.1', ca, ALPNProtocols: ['h2'] })
   const hasAgreed = await once(socket, 'secureConnect').then(
     () => socket.alpnProtocol === 'h2',
@@ -40,7 +40,7 @@ async function negotiates(port: number, ca: string): Promise<boolean> {
   return hasAgreed
 }
 
-test('a node accepts HTTP/2 only if its service speaks gRPC: with TLS, without it, and from its operator', async () => {
+test('a node accepts HTTP/2 only if its service speaks gRPC: over TLS, plain TCP and the operator socket', async () => {
   const ca = await createCa()
   const pair = await certifyNode(ca, 1, ['127.0.0.1'])
   const folder = mkdtempSync(join(tmpdir(), 'quorate-grpc-'))
@@ -68,10 +68,10 @@ test('a node accepts HTTP/2 only if its service speaks gRPC: with TLS, without i
 
       try {
         const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
-
         await node.listenForOperator(path)
+
         const accepted = {
-          tls: await negotiates(port, ca.cert),
+          tls: await negotiatesHttp2(port, ca.cert),
           plain: await startsSession(connect(port, '127.0.0.1')),
           operator: await startsSession(connect(path)),
         }

@@ -34,11 +34,11 @@ test("the service's OpenAPI document has only its own operations and routes", as
   ])
 })
 
-test('only built-in routes with a given format are hand-written, and only some of these are public', async ({
+test('only built-in routes with a fixed format are hand-written, and only some of them are public', async ({
   group,
 }) => {
   const paths = new Map(await listPaths(group, '/admin/openapi.json'))
-  const open = [
+  const publicPaths = [
     '/admin/openapi.json',
     '/healthz',
     '/metrics',
@@ -48,32 +48,32 @@ test('only built-in routes with a given format are hand-written, and only some o
     '/websocket',
   ]
 
-  const all = [...paths.keys()].sort()
+  const allPaths = [...paths.keys()].sort()
 
-  ok(all.includes('/commands/admin/drain'))
+  ok(allPaths.includes('/commands/admin/drain'))
   equal(
-    all.filter((path) => !/^\/(commands|queries|watches)\/admin\//.test(path)),
-    ['/backup', ...open].sort(),
+    allPaths.filter((path) => !/^\/(commands|queries|watches)\/admin\//.test(path)),
+    ['/backup', ...publicPaths].sort(),
   )
   equal(
-    all.filter((path) => JSON.stringify(paths.get(path)).includes('"security":[]')),
-    open,
+    allPaths.filter((path) => JSON.stringify(paths.get(path)).includes('"security":[]')),
+    publicPaths,
   )
 })
 
-test('the OpenAPI document is made only once', async ({ group }) => {
+test('the OpenAPI document is generated only once', async ({ group }) => {
   const { app } = group.node(2)
   const { payload } = await app.inject('/openapi.json')
-  const make = (): never => {
+  const failToGenerate = (): never => {
     throw new Error('made again')
   }
 
-  Object.assign(app, { swagger: make })
+  Object.assign(app, { swagger: failToGenerate })
 
   is((await app.inject('/openapi.json')).payload, payload)
 })
 
-test('every GET route answers HEAD without a body', async ({ group }) => {
+test('every GET route responds to HEAD without a body', async ({ group }) => {
   const { app } = group.node(1)
   for (const [url, { get }] of Object.entries(app.swagger().paths ?? {})) {
     // These fail here, or need a proven identity.
@@ -83,7 +83,7 @@ test('every GET route answers HEAD without a body', async ({ group }) => {
   }
 })
 
-test('an unknown path is answered with 404, and a wrong method with 405 and the allowed methods', async ({
+test('an unknown path returns 404, and a wrong method returns 405 with the allowed methods', async ({
   group,
 }) => {
   const { app } = group.node(1)
@@ -92,17 +92,17 @@ test('an unknown path is answered with 404, and a wrong method with 405 and the 
   equal([unknown.statusCode, unknown.json().error.code], [404, 'no-such-route'])
   match(unknown.json().error.message, 'POST /nothing')
 
-  const refused = await app.inject({ method: 'DELETE', url: '/value' })
-  equal([refused.statusCode, refused.json().error.code], [405, 'no-such-method'])
-  is(refused.headers.allow, 'POST, GET, HEAD')
+  const rejected = await app.inject({ method: 'DELETE', url: '/value' })
+  equal([rejected.statusCode, rejected.json().error.code], [405, 'no-such-method'])
+  is(rejected.headers.allow, 'POST, GET, HEAD')
 })
 
-test('the answer to an invalid URL is JSON and names the node', async ({ group }) => {
+test('the response to an invalid URL is JSON and names the node', async ({ group }) => {
   const { statusCode, headers, payload } = await group.node(2).app.inject('/%ff')
   equal([statusCode, JSON.parse(payload).error.code, headers['quorate-node']], [400, 'bad-request', '2'])
 })
 
-test('a body that is invalid or too large is refused', async ({ group }) => {
+test('an invalid or oversized body is rejected', async ({ group }) => {
   const send = async (payload: string, type = 'application/json') => {
     const headers = { 'content-type': type }
     const response = await group.node(1).app.inject({ method: 'POST', url: '/value', headers, payload })
@@ -114,7 +114,7 @@ test('a body that is invalid or too large is refused', async ({ group }) => {
   equal(await send(' '.repeat(65_537)), [413, 'body-too-large'])
 })
 
-test('an unknown parameter is refused, and the answer lists the known ones', async ({ group }) => {
+test('an unknown parameter is rejected, and the error lists the known parameters', async ({ group }) => {
   const { app } = group.node(1)
 
   const unknown = await app.inject('/value?stal=1')
@@ -124,7 +124,7 @@ test('an unknown parameter is refused, and the answer lists the known ones', asy
   is((await app.inject('/healthz?x=1')).statusCode, 200)
 })
 
-test('every JSON answer ends with a line feed', async ({ group }) => {
+test('every JSON response ends with a line feed', async ({ group }) => {
   for (const url of ['/value', '/nothing', '/%ff', '/value?stale=x', '/openapi.json']) {
     const { payload, headers } = await group.node(1).app.inject(url)
     match(payload, /^\{.*\}\n$/, url)
@@ -132,7 +132,7 @@ test('every JSON answer ends with a line feed', async ({ group }) => {
   }
 })
 
-test('data that is not HTTP is answered with JSON', async ({ group }) => {
+test('malformed HTTP gets a JSON error response', async ({ group }) => {
   const { port } = new URL(group.url(2))
   for (const [sent, status] of [
     ['nonsense\r\n\r\n', 400],
@@ -146,23 +146,24 @@ test('data that is not HTTP is answered with JSON', async ({ group }) => {
   }
 })
 
-test('a client that does not read its answers is disconnected', async () => {
-  // On a slow host, this short time could also end the connections of other tests.
+test('a client that does not read its responses is disconnected', async () => {
+  // Uses a separate group, because on a slow host this short timeout could close other tests' connections.
   const group = await openCounters({ limits: patientLimits, unreadMs: 200 })
   const { port } = new URL(group.url(1))
   const client = connect(Number(port), '127.0.0.1').on('error', () => {})
 
-  // These answers are longer than the buffers of a connection.
+  // These responses overflow the socket buffers.
   client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
   const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
+
   await once(socket, 'close')
   await group.close()
 })
 
-test('the answer to a rejected command has the data and HTTP status of the rejection', async ({ group }) => {
-  const refused = await group.node(1).app.inject({ method: 'POST', url: '/value', payload: { by: 1_001 } })
+test("the response to a rejected command has the rejection's data and HTTP status", async ({ group }) => {
+  const rejected = await group.node(1).app.inject({ method: 'POST', url: '/value', payload: { by: 1_001 } })
   equal(
-    [refused.statusCode, refused.json().error],
+    [rejected.statusCode, rejected.json().error],
     [507, { code: 'too-high', message: 'The counter is full', most: 1_000, outcome: 'unapplied' }],
   )
 })
@@ -173,13 +174,15 @@ test('an unexpected error is reported without its details', async ({ group }) =>
   is(payload.includes('secret'), false)
 })
 
-test('each client has a limit for delayed answers and one for streams', async ({ group }) => {
+test('long polls and streams each have a per-client limit', async ({ group }) => {
   const { app } = group.node(1)
   const waiting = [1, 2].map(() => app.inject('/queries/counted?holdMs=50000'))
   await waitUntil(async () => (await countPolls(group.node(1))) >= 2)
-  const refused = await app.inject('/queries/counted?holdMs=50000')
-  equal([refused.statusCode, refused.json().error.code], [429, 'too-many-polls'])
+
+  const rejected = await app.inject('/queries/counted?holdMs=50000')
+  equal([rejected.statusCode, rejected.json().error.code], [429, 'too-many-polls'])
   is((await app.inject('/value')).statusCode, 200)
+
   await group.node(2).app.inject({ method: 'POST', url: '/value', payload: { by: 1 } })
   for (const { statusCode } of await Promise.all(waiting)) is(statusCode, 200)
   is(await countPolls(group.node(1)), 0)
@@ -190,20 +193,24 @@ test('each client has a limit for delayed answers and one for streams', async ({
     [(await fetch(url)).status, (await app.inject('/watches/changes')).json().error.code],
     [429, 'too-many-streams'],
   )
+
   for (const { body } of streams) await body?.cancel()
-  for (let again = await fetch(url); ; again = await fetch(url)) {
-    await again.body?.cancel()
-    if (again.status === 200) break
+  for (let retry = await fetch(url); ; retry = await fetch(url)) {
+    await retry.body?.cancel()
+    if (retry.status === 200) break
   }
 })
 
-test('streams that wait behind another answer are released when their connection ends', async ({ group }) => {
+test('streams queued behind another response are released when their connection closes', async ({
+  group,
+}) => {
   const url = new URL(`${group.url(3)}/watches/changes`)
   const socket = connect(Number(url.port), url.hostname)
 
   socket.write('GET /watches/changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
   await once(socket, 'data')
   socket.destroy()
+
   let statuses = ''
   await waitUntil(async () => {
     const streams = [await fetch(url), await fetch(url)]

@@ -1,4 +1,4 @@
-// Clients that send many requests at once, or read nothing. The sweep in services/quorate tries all routes.
+// Clients that send many concurrent requests, or never read. The sweep in services/quorate tries all routes.
 
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
@@ -21,16 +21,16 @@ const test = suite('bounds for clients')
 let node: OpenNode<typeof counter>
 let port: number
 
-/** Requests that are between their handler's beginning and its end. */
+/** Number of `/echo` handlers that are currently running. */
 let running = 0
 let eventLoopTurns = 0
 let costlyReads = 0
 const callMemoryBytesMax = 32 * 1024 * 1024
 
-/** Longer than the buffers of a connection. */
+/** Large enough to overflow the socket buffers. */
 const longBytes = callMemoryBytesMax / 4
 
-/** The first part would end within a character. */
+/** Splitting this at `partLength` would cut a character in half. */
 const longText = `a${'😀'.repeat(partLength)}`
 
 const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
@@ -65,9 +65,9 @@ test.after(async () => {
   await node.close()
 })
 
-const get = (path: string, headers = ''): string =>
+const formatGet = (path: string, headers = ''): string =>
   `GET ${path} HTTP/1.1\r\nhost: localhost\r\n${headers}\r\n`
-const last = 'connection: close\r\n'
+const closeHeader = 'connection: close\r\n'
 
 function send(requests: string, localAddress = '127.0.0.1'): Socket {
   const socket = connect({ port, host: '127.0.0.1', localAddress }).on('error', () => {})
@@ -79,11 +79,11 @@ async function readCallMemory(): Promise<number> {
   return Number(/^quorate_call_memory_bytes (\d+)/m.exec(await node.service.metrics.metrics())?.[1])
 }
 
-test('pipelined requests are all answered, in order and one at a time', async () => {
+test('pipelined requests are all handled, in order and one at a time', async () => {
   const post = 'POST /echo HTTP/1.1\r\nhost: localhost\r\ncontent-type: text/plain\r\n'
-  const round = `${post}content-length: 2\r\n\r\nab${get('/echo?a')}${post}transfer-encoding: chunked\r\n\r\n1\r\nc\r\n0\r\n\r\n`
+  const round = `${post}content-length: 2\r\n\r\nab${formatGet('/echo?a')}${post}transfer-encoding: chunked\r\n\r\n1\r\nc\r\n0\r\n\r\n`
 
-  const responses = await text(send(round.repeat(30) + get('/echo?z', last)))
+  const responses = await text(send(round.repeat(30) + formatGet('/echo?z', closeHeader)))
 
   equal(
     responses.match(/\[.*?\]/g)?.join(''),
@@ -91,16 +91,16 @@ test('pipelined requests are all answered, in order and one at a time', async ()
   )
 })
 
-test('a long text arrives unchanged', async () => {
-  ok((await text(send(get('/text', last)))).endsWith(`\r\n\r\n${longText}`))
+test('a long string arrives unchanged', async () => {
+  ok((await text(send(formatGet('/text', closeHeader)))).endsWith(`\r\n\r\n${longText}`))
 })
 
-test('requests after an unread answer are not even parsed', async () => {
+test('requests behind an unread response are not even parsed', async () => {
   let parsed = 0
   const count = (): number => parsed++
 
   node.app.server.on('request', count)
-  const client = send(get('/long').repeat(1_000))
+  const client = send(formatGet('/long').repeat(1_000))
   await once(client, 'readable')
   node.app.server.off('request', count)
   client.destroy()
@@ -108,49 +108,51 @@ test('requests after an unread answer are not even parsed', async () => {
   is(parsed, 1)
 })
 
-test('a connection goes on after many answers that Node.js makes itself', async () => {
-  const responses = await text(send(get('/echo', 'expect: more\r\n').repeat(500) + get('/echo', last)))
+test('a connection stays usable after many responses that Node.js generates itself', async () => {
+  const responses = await text(
+    send(formatGet('/echo', 'expect: more\r\n').repeat(500) + formatGet('/echo', closeHeader)),
+  )
   equal([responses.match(/HTTP\/1.1 417/g)?.length, responses.endsWith('[/echo  0]')], [500, true])
 })
 
-test('costly reads that the group confirms together are made in different turns of the event loop', async () => {
+test('costly reads that are confirmed together run in separate event loop turns', async () => {
   let isOver = false
   const counting = (async () => {
     for (; !isOver; eventLoopTurns++) await turn()
   })()
-  const responses = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
 
+  const responses = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
   isOver = true
   await counting
 
   is(new Set(responses.map(({ payload }) => payload)).size, 10)
 })
 
-test('the node does not make the reads of a client that has left', async () => {
+test('the node skips the reads of a disconnected client', async () => {
   const before = costlyReads
-  const leave = ({ socket }: IncomingMessage): void => void socket.destroy()
+  const disconnect = ({ socket }: IncomingMessage): void => void socket.destroy()
 
-  node.app.server.prependOnceListener('request', leave)
-  await once(send(get('/costly')).resume(), 'close')
-  await text(send(get('/costly', last)))
+  node.app.server.prependOnceListener('request', disconnect)
+  await once(send(formatGet('/costly')).resume(), 'close')
+  await text(send(formatGet('/costly', closeHeader)))
 
   is(costlyReads, before + 1)
 })
 
-test('a plugin can take over a connection, and receives each further byte once', async () => {
+test('a plugin can take over a connection, and receives each subsequent byte once', async () => {
   node.app.server.once('upgrade', (_, socket) => socket.pipe(socket))
-  const client = send(`${get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n')}early `)
+  const client = send(`${formatGet('/echo', 'connection: upgrade\r\nupgrade: echo\r\n')}early `)
   await once(client, 'readable')
 
-  is(await text(client.end(get('/late'))), `early ${get('/late')}`)
+  is(await text(client.end(formatGet('/late'))), `early ${formatGet('/late')}`)
 })
 
-test('a client with too many unread answers loses connections, and another client does not', async () => {
-  const other = send(get('/long', last), '127.0.0.2')
-
+test('a client with too many unread responses loses connections, but other clients do not', async () => {
+  const other = send(formatGet('/long', closeHeader), '127.0.0.2')
   await once(other, 'readable')
+
   for (let count = 0; count < 8; count++) {
-    await once(send(get('/long')), 'readable')
+    await once(send(formatGet('/long')), 'readable')
     ok((await readCallMemory()) <= callMemoryBytesMax)
   }
 

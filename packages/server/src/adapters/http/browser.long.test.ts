@@ -1,4 +1,4 @@
-// `connect` in a real browser, on a page of another origin.
+// Tests `connect` in a real browser, from a cross-origin page.
 
 import { spawnSync } from 'node:child_process'
 import { createServer } from 'node:http'
@@ -17,8 +17,8 @@ if (executablePath === '') {
   console.log('connect is not tested in a browser. It needs one: apt-get install chromium.')
 }
 
-/** The program of the page. The test gives it the functions `urls`, `crash` and `report`. */
-const program = `
+/** The page's script. The test exposes the functions `urls`, `crash` and `report` to it. */
+const pageScript = `
   import { connect } from '@quorate/client'
 
   const notes = connect(await urls(), { token: 'secret', responseTimeoutMs: 60_000 })
@@ -39,7 +39,7 @@ const program = `
 const browserTest = executablePath === '' ? test.skip : test
 
 browserTest('calls are typed and applied once, and a watch resumes at another node', async () => {
-  const stdin = { contents: program, resolveDir: fileURLToPath(new URL('.', import.meta.url)) }
+  const stdin = { contents: pageScript, resolveDir: fileURLToPath(new URL('.', import.meta.url)) }
   const { outputFiles } = await build({
     stdin,
     bundle: true,
@@ -53,16 +53,16 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
       .setHeader('content-type', 'text/html')
       .end(`<script type="module">${outputFiles[0]?.text}</script>`),
   )
-
   const port = await listen(site, 0, '127.0.0.1')
+
   const group = await DevGroup.open(notes, {
     log: null,
     limits: patientLimits,
     insecure: false,
     allowedHosts: ['app.example'],
   })
-
   await group.createToken('ann', { role: 'client', token: 'secret' })
+
   const browser = await chromium.launch({
     executablePath,
     args: ['--no-sandbox', '--host-resolver-rules=MAP app.example 127.0.0.1'],
@@ -70,7 +70,6 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
 
   try {
     const page = await browser.newPage()
-
     await page.exposeFunction('urls', () => [1, 2, 3].map((nodeid) => group.url(nodeid)))
 
     // After the lost response, the client uses node 2.

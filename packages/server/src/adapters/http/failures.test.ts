@@ -1,4 +1,4 @@
-// How errors of the machine and the replica become HTTP answers.
+// Tests how machine and replica errors are mapped to HTTP responses.
 
 import { QuorateError, Rejection } from '@quorate/core'
 import Fastify from 'fastify'
@@ -13,6 +13,7 @@ async function responseTo(error: Error): Promise<readonly [status: number, body:
   app.get('/', () => {
     throw error
   })
+
   const response = await app.inject('/')
   return [response.statusCode, response.json().error]
 }
@@ -25,9 +26,8 @@ test('the data of a rejection may have fields of any name', async () => {
   ])
 })
 
-test('an input that does not fit the schema of its command is a wrong request', async () => {
+test("an input that does not match its command's schema is a bad request", async () => {
   const message = "The input of 'add' is not valid: by: expected number"
-
   const error = new QuorateError('InvalidInput', message, { outcome: 'unapplied' })
 
   equal(await responseTo(error), [400, { code: 'bad-request', message }])

@@ -1,4 +1,4 @@
-// Tests that requests of a foreign web page are recognized by the headers that browsers send.
+// Tests that requests from a foreign web page are recognized by the headers that browsers send.
 
 import { hostname } from 'node:os'
 import { test } from 'uvu'
@@ -9,27 +9,29 @@ type Headers = Readonly<Record<string, string>>
 
 const urls = ['http://10.0.0.1:8080', 'https://node2.example:8443', 'http://127.0.0.1:8081']
 
-const isRefused = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
+const isDenied = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
   findForeignPageDenial({ method, headers, socket: {} }, { hosts, urls: () => urls }) !== null
 
-test('an unknown host name is refused, but not an address or a name of this host', () => {
+test("an unknown host name is denied, but IP addresses and this host's names are allowed", () => {
   for (const host of [
     'evil.example',
     'evil.example:8080',
     'localhost.evil.example',
     '127.0.0.1.evil.example',
   ]) {
-    is(isRefused({ host }), true, host)
+    is(isDenied({ host }), true, host)
   }
+
   for (const host of ['127.0.0.1:8080', '[::1]:8080', 'localhost', 'LOCALHOST:1', hostname()]) {
-    is(isRefused({ host }), false, host)
+    is(isDenied({ host }), false, host)
   }
-  is(isRefused({ host: 'locks.example:8090' }, ['locks.example']), false)
+  is(isDenied({ host: 'locks.example:8090' }, ['locks.example']), false)
+
   // Only HTTP/1.0 allows requests without a Host header, and browsers do not use HTTP/1.0.
-  is(isRefused({}), false)
+  is(isDenied({}), false)
 })
 
-test('a page of another origin is refused, with and without Sec-Fetch-Site', () => {
+test('a cross-origin page is denied, with and without Sec-Fetch-Site', () => {
   const host = '10.0.0.1:8080'
 
   for (const [headers, expected] of [
@@ -45,9 +47,10 @@ test('a page of another origin is refused, with and without Sec-Fetch-Site', () 
     [{ 'sec-fetch-site': 'none' }, false],
     [{}, false],
   ] as const) {
-    is(isRefused({ host, ...headers }), expected, JSON.stringify(headers))
+    is(isDenied({ host, ...headers }), expected, JSON.stringify(headers))
   }
-  is(isRefused({ host, origin: 'http://proxy.example' }, ['proxy.example']), false)
+
+  is(isDenied({ host, origin: 'http://proxy.example' }, ['proxy.example']), false)
 })
 
 test('a request may come from the page of any node, and may use the host name of any node', () => {
@@ -62,20 +65,22 @@ test('a request may come from the page of any node, and may use the host name of
     ['http://10.0.0.1:8081', true],
   ] as const) {
     for (const site of [{}, { 'sec-fetch-site': 'cross-site' }]) {
-      is(isRefused({ host, origin, ...site }), expected, origin)
+      is(isDenied({ host, origin, ...site }), expected, origin)
     }
   }
-  is(isRefused({ host: 'node2.example:8443' }), false)
+
+  is(isDenied({ host: 'node2.example:8443' }), false)
 })
 
-test('on a connection with TLS, a page without TLS gets no use of a client certificate', () => {
+test('a page served without TLS cannot use the client certificate of a TLS connection', () => {
   const names = { hosts: ['app.example'], urls: () => urls }
+
   for (const [host, origin, deniesHandshake, deniesCertificate] of [
     ['10.0.0.3:8443', 'https://10.0.0.3:8443', false, false],
     ['10.0.0.3:8443', 'http://10.0.0.3:8443', true, true],
     ['10.0.0.3', 'http://10.0.0.3', true, true],
     ['10.0.0.3:443', 'https://10.0.0.3', false, false],
-    // These pages may use a token. But anybody on the network can forge them.
+    // These pages may use a token but no certificate, because anybody on the network can forge them.
     ['app.example', 'http://app.example', false, true],
     ['10.0.0.3:8443', 'http://10.0.0.1:8080', false, true],
     ['10.0.0.3:8443', 'http://localhost:8081', false, false],
@@ -88,8 +93,8 @@ test('on a connection with TLS, a page without TLS gets no use of a client certi
 
 test('a foreign page may link to the service, but not send a form', () => {
   const headers = { host: 'localhost', 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }
-  is(isRefused(headers, [], 'GET'), false)
-  is(isRefused(headers, [], 'POST'), true)
+  is(isDenied(headers, [], 'GET'), false)
+  is(isDenied(headers, [], 'POST'), true)
 })
 
 test.run()

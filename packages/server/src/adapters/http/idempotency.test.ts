@@ -29,40 +29,39 @@ async function add(group: CounterGroup, nodeid: number, by: number, headers: obj
 
 const readValue = (group: CounterGroup): Promise<number> => group.node(1).replica.read(({ value }) => value)
 
-test("a repeated request gets the first outcome at any node, and only that of its own client's key", async ({
-  group,
-}) => {
-  const a = { 'idempotency-key': 'a' }
+test('a retry gets the first outcome on any node, and keys are scoped to their client', async ({ group }) => {
+  const keyA = { 'idempotency-key': 'a' }
+  const keyB = { 'idempotency-key': 'b' }
 
-  const b = { 'idempotency-key': 'b' }
+  equal(await Promise.all([1, 2, 3].map((nodeid) => add(group, nodeid, 5, keyA))), [5, 5, 5])
+  is(await add(group, 1, 5, keyA, 'bob'), 10)
+  equal(await add(group, 2, 6, keyA), [422, 'key-reused', 'unknown'])
 
-  equal(await Promise.all([1, 2, 3].map((nodeid) => add(group, nodeid, 5, a))), [5, 5, 5])
-  is(await add(group, 1, 5, a, 'bob'), 10)
-  equal(await add(group, 2, 6, a), [422, 'key-reused', 'unknown'])
-  equal(await add(group, 1, 995, b), [507, 'too-high', 'unapplied'])
+  equal(await add(group, 1, 995, keyB), [507, 'too-high', 'unapplied'])
   is(await add(group, 1, -10, {}), 0)
-  equal(await add(group, 3, 995, b), [507, 'too-high', 'unapplied'])
+  equal(await add(group, 3, 995, keyB), [507, 'too-high', 'unapplied'])
 })
 
-test('a deadline is a cluster time, and needs a key', async ({ group }) => {
+test('a deadline is in cluster time, and requires a key', async ({ group }) => {
   const headers = { authorization: 'Bearer ann' }
   const { nowMs } = (await group.node(2).app.inject({ url: '/queries/admin/time', headers })).json().result
-
-  const until = (deadline: unknown) =>
+  const addWithDeadline = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
 
-  equal(await until(nowMs - 100_000), [410, 'command-expired', undefined])
+  equal(await addWithDeadline(nowMs - 100_000), [410, 'command-expired', undefined])
   for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000]) {
-    equal(await until(deadline), [400, 'bad-request', undefined])
+    equal(await addWithDeadline(deadline), [400, 'bad-request', undefined])
   }
-  for (const bad of [
+
+  for (const badHeaders of [
     { 'quorate-deadline': nowMs },
     { 'idempotency-key': '' },
     { 'idempotency-key': 'k'.repeat(256) },
   ]) {
-    equal(await add(group, 1, 0, bad), [400, 'bad-request', undefined])
+    equal(await add(group, 1, 0, badHeaders), [400, 'bad-request', undefined])
   }
-  is(await until(nowMs + 600_000), await readValue(group))
+
+  is(await addWithDeadline(nowMs + 600_000), await readValue(group))
 })
 
 test.run()

@@ -1,5 +1,5 @@
-// In a worker of node:cluster, as under pm2, the primary process listens instead, unless a listener is
-// `exclusive`.
+// Tests listening on ports and socket files. Listeners must be `exclusive`, because otherwise a node:cluster
+// worker (under pm2, for example) lets the primary process listen on its behalf.
 
 import { rejects } from 'node:assert'
 import { readdirSync, readFileSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -15,7 +15,6 @@ import { listenPrivately } from './listen.ts'
 
 test('each worker of node:cluster has its own port, and a private socket file', async () => {
   const main = join(temporaryFolder('workers'), 'main.mjs')
-
   writeFileSync(
     main,
     `import cluster from 'node:cluster'
@@ -40,7 +39,7 @@ test('each worker of node:cluster has its own port, and a private socket file', 
   equal([first.mode, second.mode, first.port === second.port], [0o600, 0o600, false])
 })
 
-test('a socket starts in a private folder beside its path, replaces no file, and leaves nothing behind', async () => {
+test('a socket is created in a private folder next to its path, replaces no file, and leaves nothing behind', async () => {
   const folder = temporaryFolder('listen')
   const path = join(folder, 'operator')
   const server = createServer().on('listening', () => {
@@ -58,7 +57,7 @@ test('a socket starts in a private folder beside its path, replaces no file, and
   equal([readdirSync(folder), statSync(path).isFile()], [['operator'], true])
 })
 
-test('every server of the packages listens exclusively', () => {
+test('every server in the packages listens exclusively', () => {
   const calls = packageFolders
     .flatMap((folder) => pathsBelow(`${folder}/src`, '.ts'))
     .filter((path) => !path.includes('.test'))
@@ -92,6 +91,7 @@ test('symbolic links still resolve after a socket file was created or deleted', 
 
   const checkAfterListen = linkModule('listen')
   const checkAfterClose = linkModule('close')
+
   // The bug needs a folder that Node.js has resolved before.
   linkModule('first')()
 

@@ -41,7 +41,7 @@ async function post(
   return { status: response.statusCode, ...response.json() }
 }
 
-const failure = (call: Promise<unknown>): Promise<ServiceError> =>
+const expectFailure = (call: Promise<unknown>): Promise<ServiceError> =>
   call.then(
     () => Promise.reject(new Error('The call has succeeded')),
     (error) => (error instanceof ServiceError ? error : Promise.reject(error)),
@@ -59,7 +59,8 @@ const value = {
 
 test('values keep their types in inputs, results and the data of rejections', async ({ client }) => {
   deepStrictEqual(await client.submit.echo(value), value)
-  const odd = [
+
+  const oddValues = [
     undefined,
     -0,
     Number.NaN,
@@ -67,30 +68,27 @@ test('values keep their types in inputs, results and the data of rejections', as
     JSON.parse('{"__proto__": 1}'),
     { error: { code: 'a' } },
   ]
+  await client.submit.put({ key: 'odd', value: oddValues })
+  deepStrictEqual(await client.query.note('odd'), oddValues)
 
-  await client.submit.put({ key: 'odd', value: odd })
-  deepStrictEqual(await client.query.note('odd'), odd)
-  const error = await failure(client.submit.remove('none'))
-
+  const error = await expectFailure(client.submit.remove('none'))
   ok(
     client.isRejection(error, 'not-found') &&
       client.isRejection(error) &&
       !client.isRejection(error, 'too-many-timers'),
   )
-
   deepStrictEqual([error.data, error.outcome], [{ at: new Date(7) }, 'unapplied'])
 })
 
-test('plain JSON has the same types, and an answer can be sent again as it is', async (context) => {
-  const text = date.toISOString()
-
+test('plain JSON supports the same types, and a result can be sent back unchanged', async (context) => {
+  const isoDate = date.toISOString()
   const plain = {
-    date: text,
+    date: isoDate,
     bigint: `${value.bigint}`,
     bytes: 'AP8=',
-    map: [['a', [text]]],
+    map: [['a', [isoDate]]],
     set: ['b'],
-    either: { day: '2027-01-01', at: text },
+    either: { day: '2027-01-01', at: isoDate },
   }
 
   equal(await post(context, '/commands/echo', JSON.stringify(plain)), { status: 200, result: plain })
@@ -98,6 +96,7 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
   const { status, error } = await post(context, '/commands/echo', JSON.stringify({ ...plain, date: 'today' }))
   equal([status, error.code], [400, 'bad-request'])
   match(error.message, /^date must be a time with its zone/)
+
   equal(await post(context, '/commands/remove', '"none"'), {
     status: 409,
     error: {
@@ -110,17 +109,20 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
 })
 
 test('each route needs its role, and other commands are not exposed', async (context) => {
-  const status = async (url: string, token: string) => (await post(context, url, '', { token })).status
+  const fetchStatus = async (url: string, token: string) => (await post(context, url, '', { token })).status
 
-  equal(await Promise.all(roles.map((role) => status('/commands/clear', role))), [403, 403, 200])
-  equal([await status('/commands/count', 'reader'), await status('/events', 'reader')], [403, 403])
-  equal([await status('/queries/size', 'reader'), await status('/queries/size', 'nobody')], [200, 401])
+  equal(await Promise.all(roles.map((role) => fetchStatus('/commands/clear', role))), [403, 403, 200])
+  equal([await fetchStatus('/commands/count', 'reader'), await fetchStatus('/events', 'reader')], [403, 403])
+  equal(
+    [await fetchStatus('/queries/size', 'reader'), await fetchStatus('/queries/size', 'nobody')],
+    [200, 401],
+  )
   for (const name of ['hidden', 'unchecked', '$drain', '$once', 'constructor']) {
-    is(await status(`/commands/${name}`, 'operator'), 404)
+    is(await fetchStatus(`/commands/${name}`, 'operator'), 404)
   }
 })
 
-test('a key of the caller survives its connection, and hand-written routes stand beside the derived ones', async ({
+test('an idempotency key works across connections, and hand-written routes coexist with derived routes', async ({
   group,
   client,
 }) => {
@@ -129,36 +131,36 @@ test('a key of the caller survives its connection, and hand-written routes stand
   const first = await client.submit.count(undefined, { idempotencyKey: 'k' })
 
   is(await other.submit.count(undefined, { idempotencyKey: 'k' }), first)
-  is((await failure(other.submit.remove('a', { idempotencyKey: 'k' }))).code, 'key-reused')
+  is((await expectFailure(other.submit.remove('a', { idempotencyKey: 'k' }))).code, 'key-reused')
   equal(
     (await group.node(2).app.inject({ url: '/count', headers: { authorization: 'Bearer reader' } })).json(),
     { count: first },
   )
 })
 
-test('a retry whose fields have another order is the same request', async ({ client }) => {
-  const once = { idempotencyKey: 'reordered' }
+test('a retry with reordered fields counts as the same request', async ({ client }) => {
+  const sameKey = { idempotencyKey: 'reordered' }
 
-  await client.submit.put({ key: 'reordered', value: [{ a: 1, b: 2 }] }, once)
+  await client.submit.put({ key: 'reordered', value: [{ a: 1, b: 2 }] }, sameKey)
   await client.submit.remove('reordered')
-  await client.submit.put({ value: [{ b: 2, a: 1 }], key: 'reordered' }, once)
+  await client.submit.put({ value: [{ b: 2, a: 1 }], key: 'reordered' }, sameKey)
 
   is(await client.query.note('reordered'), undefined)
   is(
-    (await failure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, once))).code,
+    (await expectFailure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, sameKey))).code,
     'key-reused',
   )
 })
 
-test('no input makes a route fail or wait', async (context) => {
-  const deep = (levels: number): string => '['.repeat(levels) + ']'.repeat(levels)
+test('no input makes a route crash or hang', async (context) => {
+  const nestArrays = (levels: number): string => '['.repeat(levels) + ']'.repeat(levels)
   const bodies = [
     '{',
     '{"$map": 1}',
     '{"$object": [[{"toString": 1}, 1]]}',
-    deep(501),
-    deep(30_000),
-    `{"key": "a", "value": ${deep(500)}}`,
+    nestArrays(501),
+    nestArrays(30_000),
+    `{"key": "a", "value": ${nestArrays(500)}}`,
   ]
 
   const urls = Object.keys(context.group.node(2).app.swagger().paths ?? {}).filter((url) =>
@@ -179,14 +181,14 @@ test('no input makes a route fail or wait', async (context) => {
   }
 })
 
-test('the answer to an input with many mistakes is short', async (context) => {
+test('the error message for an input with many mistakes is short', async (context) => {
   const { error } = await post(context, '/commands/climb', JSON.stringify(Array(1000).fill(0)))
   match(error.message, /; 9: [^;]*; and 990 more$/)
 })
 
 test('a schema that throws counts as a bug, and the node continues', async (context) => {
   is((await post(context, '/queries/host', '"no URL"')).status, 500)
-  is((await failure(context.client.query.host('no URL'))).code, 'schema-failed')
+  is((await expectFailure(context.client.query.host('no URL'))).code, 'schema-failed')
   is(await context.client.query.host('http://a.example/b'), 'a.example')
 })
 
@@ -194,16 +196,15 @@ test('an input that cannot be sent fails in the client, and a result that cannot
   client,
 }) => {
   match(
-    (await failure(client.submit.put({ key: 'a', value: () => {} }))).message,
+    (await expectFailure(client.submit.put({ key: 'a', value: () => {} }))).message,
     /value\.value is a Function/,
   )
-  is((await failure(client.query.table())).code, 'bad-result')
+  is((await expectFailure(client.query.table())).code, 'bad-result')
 })
 
 test('the OpenAPI document has the schemas of inputs, and the codes of rejections', async ({ group }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
   const { requestBody, parameters, responses } = paths['/commands/echo'].post
-
   const { properties } = requestBody.content['application/json'].schema
 
   equal([properties.date, properties.bytes.format], [{ type: 'string', format: 'date-time' }, 'byte'])
@@ -228,9 +229,16 @@ test('the OpenAPI document has the schemas of results, and a unique id for each 
   const readPaths = async (url: string) => (await group.node(1).app.inject(url)).json().paths
   const paths = { ...(await readPaths('/admin/openapi.json')), ...(await readPaths('/openapi.json')) }
 
-  const resultOf = (path: string) => paths[path].post.responses[200].content['application/json'].schema
-  equal(resultOf('/commands/echo').properties.result.properties.date, { type: 'string', format: 'date-time' })
-  equal([resultOf('/queries/size').required, resultOf('/queries/firstKey').required], [['result'], []])
+  const resultSchema = (path: string) => paths[path].post.responses[200].content['application/json'].schema
+
+  equal(resultSchema('/commands/echo').properties.result.properties.date, {
+    type: 'string',
+    format: 'date-time',
+  })
+  equal(
+    [resultSchema('/queries/size').required, resultSchema('/queries/firstKey').required],
+    [['result'], []],
+  )
 
   const ids = Object.values<object>(paths).flatMap((path) =>
     Object.values(path).map(({ operationId }) => operationId),
@@ -241,7 +249,7 @@ test('the OpenAPI document has the schemas of results, and a unique id for each 
   is(new Set(ids).size, ids.length)
 })
 
-test('a wrong definition is refused', () => {
+test('an invalid definition is rejected', () => {
   const { machine } = notes
 
   throws(() => defineService({ machine, concurrency: { mail: 1 } }), /concurrency\.mail names no/)
@@ -267,7 +275,7 @@ test('a wrong definition is refused', () => {
   throws(() => defineService({ machine, previous: notes }), /previous must be/)
 })
 
-/** Only the compiler runs this. */
+/** Type-checked, but never called. */
 export async function checkTypes(client: Connection<typeof notes>): Promise<unknown[]> {
   // @ts-expect-error: the command is not exposed.
   client.submit.hidden()

@@ -36,7 +36,6 @@ test.before(async (context) => {
   // A killed process leaves its socket behind. `openOperatorSocket` must replace it.
   const script = 'require("net").createServer().listen(process.argv[1], () => process.kill(process.pid, 9))'
   spawnSync(process.execPath, ['-e', script, context.path])
-
   is(statSync(context.path).isSocket(), true)
 
   const cert = join(folder, 'cert.pem')
@@ -45,6 +44,7 @@ test.before(async (context) => {
   execFileSync('openssl', [...request, '-subj', '/CN=localhost', '-keyout', key, '-out', cert], {
     stdio: 'ignore',
   })
+
   context.group = await openCounters({ insecure: false, tls: new Tls({ cert, key }) })
   await context.group.createToken('ann', { role: 'operator', token: 'secret' })
   context.socket = await openOperatorSocket(context.group.node(1).app, context.path)
@@ -58,15 +58,15 @@ test.after(async ({ group, socket, client }) => {
   rmSync(folder, { recursive: true })
 })
 
-const ask = ({ client }: Context, method: NodeRequest['method'], path: string, body?: object) =>
+const send = ({ client }: Context, method: NodeRequest['method'], path: string, body?: object) =>
   client.ask(() => ({ method, path, body }))
 
 test('only the owner of the socket can use it, and needs no token to be an operator', async (context) => {
   is(statSync(context.path).mode & 0o777, 0o600)
 
   const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
-  equal(resultOf(await ask(context, 'GET', '/queries/admin/identity')), { result: identity })
-  equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
+  equal(resultOf(await send(context, 'GET', '/queries/admin/identity')), { result: identity })
+  equal(resultOf(await send(context, 'POST', '/value', { by: 5 })), { value: 5 })
 
   for await (const data of new ServiceCalls(context.client).watch('changes', undefined)) {
     equal(data, { value: 5 })
@@ -78,31 +78,32 @@ test('a delegation has only the permissions that root has given it, and only its
   const { group } = context
   const sha256 = hashToken('delegated')
   const delegate = '/commands/admin/delegate'
-  const end = '/commands/admin/endDelegation'
+  const endDelegation = '/commands/admin/endDelegation'
 
-  const statusOf = async (token: string, url: string, payload?: object): Promise<number> => {
+  const fetchStatus = async (token: string, url: string, payload?: object): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await group.node(2).app.inject({ method: 'POST', url, headers, ...(payload && { payload }) }))
       .statusCode
   }
 
-  is(await statusOf('secret', delegate, { sha256, role: 'operator' }), 403)
+  is(await fetchStatus('secret', delegate, { sha256, role: 'operator' }), 403)
 
-  await ask(context, 'POST', delegate, { sha256, role: 'reader' })
-  is(await statusOf('delegated', delegate, { sha256, role: 'operator' }), 200)
-  is(await statusOf('delegated', '/queries/admin/status'), 200)
-  is(await statusOf('delegated', '/queries/admin/identities'), 403)
-  is(await statusOf('delegated', delegate, { sha256: hashToken('other'), role: 'reader' }), 403)
-  is(await statusOf('secret', end, { sha256 }), 403)
-  is(await statusOf('delegated', end, { sha256 }), 200)
-  is(await statusOf('delegated', delegate, { sha256 }), 401)
-  is((await ask(context, 'POST', delegate, { sha256 })).status, 404)
+  await send(context, 'POST', delegate, { sha256, role: 'reader' })
+  is(await fetchStatus('delegated', delegate, { sha256, role: 'operator' }), 200)
+  is(await fetchStatus('delegated', '/queries/admin/status'), 200)
+  is(await fetchStatus('delegated', '/queries/admin/identities'), 403)
+  is(await fetchStatus('delegated', delegate, { sha256: hashToken('other'), role: 'reader' }), 403)
+
+  is(await fetchStatus('secret', endDelegation, { sha256 }), 403)
+  is(await fetchStatus('delegated', endDelegation, { sha256 }), 200)
+  is(await fetchStatus('delegated', delegate, { sha256 }), 401)
+  is((await send(context, 'POST', delegate, { sha256 })).status, 404)
 })
 
 test('only the socket serves force', async ({ group }) => {
   const headers = { authorization: 'Bearer secret' }
-
   const { app } = group.node(1)
+
   is((await app.inject({ url: '/value', headers })).statusCode, 200)
 
   const response = await app.inject({ method: 'POST', url: '/commands/admin/force', headers, payload: {} })
@@ -110,9 +111,9 @@ test('only the socket serves force', async ({ group }) => {
 })
 
 test('a second process cannot take over the socket', async (context) => {
-  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
+  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((thrown) => thrown)
   match(error.message, 'Another process listens')
-  is((await ask(context, 'GET', '/value')).status, 200)
+  is((await send(context, 'GET', '/value')).status, 200)
 })
 
 test('a process cannot take over a socket to which it may not connect', async (context) => {
@@ -125,24 +126,24 @@ test('a process cannot take over a socket to which it may not connect', async (c
     setEffectiveUser(nobodyId)
   }
 
-  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
+  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((thrown) => thrown)
   if (isRoot) setEffectiveUser(0)
   match(error.message, 'Another process may listen')
 
   chmodSync(context.path, 0o600)
-  is((await ask(context, 'GET', '/value')).status, 200)
+  is((await send(context, 'GET', '/value')).status, 200)
 })
 
-test('force refuses an invalid body, and the error says what to change', async (context) => {
+test('force rejects an invalid body, and the error says what to change', async (context) => {
   for (const [body, message] of [
     [undefined, /expected object/],
     [{ lost: [3] }, /unknown parameter lost; known parameters: missing/],
     [{ missing: 3 }, /missing/],
     [{ missing: [0] }, /missing/],
   ] as const) {
-    const { code, message: found } = errorOf(await ask(context, 'POST', '/commands/admin/force', body))
+    const { code, message: actual } = errorOf(await send(context, 'POST', '/commands/admin/force', body))
     is(code, 'bad-request')
-    match(found, message)
+    match(actual, message)
   }
 })
 
@@ -151,25 +152,27 @@ test('a forced node continues with its state after its majority is lost for good
 
   await Promise.all([group.crash(2), group.crash(3)])
   await waitUntil(() => group.node(1).replica.status.obstacle?.reason === 'no-quorum')
-  const refused = await ask(context, 'POST', '/commands/admin/force', {})
-  is(refused.status, 409)
+  const rejected = await send(context, 'POST', '/commands/admin/force', {})
+  is(rejected.status, 409)
 
-  const { order } = errorOf(refused).details
-  is((await ask(context, 'POST', '/commands/admin/force', order as object)).status, 200)
-  equal(resultOf(await ask(context, 'GET', '/value')), { value: 5 })
+  const { order } = errorOf(rejected).details
+  is((await send(context, 'POST', '/commands/admin/force', order as object)).status, 200)
+  equal(resultOf(await send(context, 'GET', '/value')), { value: 5 })
 })
 
-test('a closing node ends incomplete requests at the socket, so that its process can exit', async () => {
+test('a closing node aborts incomplete requests on the socket, so that its process can exit', async () => {
   const path = join(folder, 'alone')
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'alone', transport, voters: [1], limits: { deadlineMs: 50 }, log: null }
   const { app, listen, close } = await openNode(counterService, options)
   await listen(0)
   const socket = await openOperatorSocket(app, path)
+
   const arrived = once(app.server, 'request')
   const client = connect(path).resume()
   client.write('POST /value HTTP/1.1\r\nhost: localhost\r\ncontent-length: 15\r\n\r\n{')
   await arrived
+
   const closed = once(client, 'close')
   await socket[Symbol.asyncDispose]()
   await close()

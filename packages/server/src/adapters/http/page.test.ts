@@ -1,4 +1,4 @@
-// How the files of the web page are served.
+// Tests how the web page's files are served.
 
 import Fastify from 'fastify'
 import { test } from 'uvu'
@@ -11,18 +11,19 @@ test('the page may use only its own files, and browsers may cache /assets for a 
     ['assets/main-1a2b.js', { type: 'text/javascript', text: 'the program' }],
   ])
   const app = Fastify()
-
   addPageRoutes(app, async () => files)
+
   const page = await app.inject('/')
   equal([page.payload, page.headers['cache-control']], ['the page', 'no-cache'])
   match(`${page.headers['content-type']}`, 'text/html')
   match(`${page.headers['content-security-policy']}`, "default-src 'self'")
 
-  const program = await app.inject('/assets/main-1a2b.js')
+  const script = await app.inject('/assets/main-1a2b.js')
   equal(
-    [program.payload, program.headers['cache-control']],
+    [script.payload, script.headers['cache-control']],
     ['the program', 'public, max-age=31536000, immutable'],
   )
+
   for (const name of ['', 'none.js', '..%2findex.html']) {
     is((await app.inject(`/assets/${name}`)).statusCode, 404)
   }
@@ -30,9 +31,8 @@ test('the page may use only its own files, and browsers may cache /assets for a 
   await app.close()
 })
 
-test('without the files, the answer says how to build them', async () => {
+test('if the files are missing, the response says how to build them', async () => {
   const app = Fastify()
-
   addPageRoutes(app, async () => null)
 
   match((await app.inject('/')).json().message, 'npm run build')

@@ -1,4 +1,4 @@
-// The port by itself, in front of an HTTP server that only says whether a request had TLS.
+// Tests `Port` in isolation, in front of an HTTP server that only reports whether a request used TLS.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,7 +21,8 @@ async function openPort(limits: Partial<PortLimits> = {}, onArrival = (): void =
     response.end('encrypted' in socket ? 'secure' : 'plain')
   })
   http.keepAliveTimeout = 0
-  const patient = { ...readPortLimits(), arrivalMs: 600_000, ...limits }
+
+  const portLimits = { ...readPortLimits(), arrivalMs: 600_000, ...limits }
   const port = new Port(
     http,
     {
@@ -29,7 +30,7 @@ async function openPort(limits: Partial<PortLimits> = {}, onArrival = (): void =
       onAcceptError: (error) => unreachable(error.message),
       isAdmitted: (socket) => admitted.has(socket),
     },
-    patient,
+    portLimits,
   )
 
   port.secure(pair)
@@ -57,13 +58,13 @@ async function shakeHands(socket: Socket): Promise<Socket> {
   return secure
 }
 
-async function ask(socket: Socket): Promise<string | undefined> {
+async function request(socket: Socket): Promise<string | undefined> {
   socket.write('GET / HTTP/1.0\r\n\r\n')
   return (await text(socket)).split('\r\n\r\n')[1]
 }
 
-/** Sends a request, and keeps the connection. */
-async function use(socket: Socket, path: string): Promise<Socket> {
+/** Sends a request, and keeps the connection open. */
+async function requestKeepAlive(socket: Socket, path: string): Promise<Socket> {
   socket.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
   await once(socket, 'data')
   return socket.pause()
@@ -72,52 +73,53 @@ async function use(socket: Socket, path: string): Promise<Socket> {
 const untilClosed = (socket: Socket): Promise<unknown> =>
   new Promise((resolve) => socket.resume().once('close', resolve))
 
-/** The beginning of a TLS handshake whose rest never arrives. */
+/** The first bytes of a TLS handshake that never completes. */
 const halfHello = Buffer.from([0x16, 3, 1, 0x10, 0, 1])
 
-test('one port speaks TLS and plain text, also after clients that send nonsense or vanish', async () => {
-  await using open = await openPort()
+test('one port serves TLS and plain text, even after clients send garbage or vanish', async () => {
+  await using server = await openPort()
 
   for (const bytes of ['', '\x16', '\x16\x03\x01\x00\x04junk', '\0\0\0']) {
-    for (const end of ['end', 'resetAndDestroy'] as const) {
-      const socket = await open.connect()
+    for (const closeMethod of ['end', 'resetAndDestroy'] as const) {
+      const socket = await server.connect()
       await new Promise((resolve) => socket.write(bytes, resolve))
-      await untilClosed(socket[end]())
+      await untilClosed(socket[closeMethod]())
     }
   }
 
   equal(
-    [await ask(await shakeHands(await open.connect())), await ask(await open.connect())],
+    [await request(await shakeHands(await server.connect())), await request(await server.connect())],
     ['secure', 'plain'],
   )
 })
 
-test('silent connections and endless handshakes are closed after a time, but no others', async () => {
-  await using open = await openPort({ arrivalMs: 2_000 })
-  const secure = await shakeHands(await open.connect())
-  const plain = await open.connect()
-
+test('only silent connections and unfinished handshakes time out', async () => {
+  await using server = await openPort({ arrivalMs: 2_000 })
+  const secure = await shakeHands(await server.connect())
+  const plain = await server.connect()
   plain.write('GET / HTTP/1.0\r\n')
-  const silent = await open.connect()
-  const slow = await open.connect()
+
+  const silent = await server.connect()
+  const slow = await server.connect()
   slow.write(halfHello)
   const trickle = setInterval(() => slow.write('x'), 50)
+
   await Promise.all([silent, slow].map(untilClosed))
   clearInterval(trickle)
   plain.write('\r\n')
 
-  equal([await ask(secure), (await text(plain)).slice(-5)], ['secure', 'plain'])
+  equal([await request(secure), (await text(plain)).slice(-5)], ['secure', 'plain'])
 })
 
-test('a host with many unfinished connections loses its own oldest, and not those of other hosts', async () => {
+test('a host with many unfinished connections loses its oldest, and other hosts are unaffected', async () => {
   let arrivals = 0
-  await using open = await openPort({ arrivalsMax: 4 }, () => void arrivals++)
-  const patient = await open.connect()
+  await using server = await openPort({ arrivalsMax: 4 }, () => void arrivals++)
+  const bystander = await server.connect()
   const flood: Socket[] = []
   const closed: Promise<unknown>[] = []
 
   for (let count = 0; count < 10; count++) {
-    const socket = await open.connect('127.0.0.3')
+    const socket = await server.connect('127.0.0.3')
     if (count % 2 === 0) socket.write(halfHello)
     flood.push(socket)
     closed.push(untilClosed(socket))
@@ -125,44 +127,46 @@ test('a host with many unfinished connections loses its own oldest, and not thos
 
   await Promise.all(closed.slice(0, 7))
 
-  is(await ask(await shakeHands(patient)), 'secure')
+  is(await request(await shakeHands(bystander)), 'secure')
   equal([arrivals, flood.filter(({ destroyed }) => !destroyed).length], [11, 3])
 })
 
-test('connections cannot use up the open files of the process', async () => {
+test("connections cannot exhaust the process's file descriptors", async () => {
   is(3 * readPortLimits().connectionsMax < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
 
-  await using open = await openPort({ connectionsMax: 2 })
-  const secure = await use(await shakeHands(await open.connect()), '/admit')
-  const silent = await open.connect()
-  await untilClosed(await open.connect())
-  equal([await ask(secure), await ask(silent)], ['secure', 'plain'])
+  await using server = await openPort({ connectionsMax: 2 })
+  const secure = await requestKeepAlive(await shakeHands(await server.connect()), '/admit')
+  const silent = await server.connect()
+
+  await untilClosed(await server.connect())
+  equal([await request(secure), await request(silent)], ['secure', 'plain'])
 })
 
-test('a full port closes the connections of strangers, first those of the host with the most', async () => {
-  await using open = await openPort({ connectionsMax: 5 })
-  const known = await use(await shakeHands(await open.connect('127.0.0.3')), '/admit')
-  const probe = await use(await open.connect(), '/')
+test('a full port closes unauthenticated connections, starting with the host that has the most', async () => {
+  await using server = await openPort({ connectionsMax: 5 })
+  const known = await requestKeepAlive(await shakeHands(await server.connect('127.0.0.3')), '/admit')
+  const probe = await requestKeepAlive(await server.connect(), '/')
   const flood: Socket[] = []
+  for (let count = 0; count < 3; count++)
+    flood.push(await requestKeepAlive(await server.connect('127.0.0.3'), '/'))
 
-  for (let count = 0; count < 3; count++) flood.push(await use(await open.connect('127.0.0.3'), '/'))
   const closed = untilClosed(flood[0] as Socket)
-  is(await ask(await open.connect('127.0.0.4')), 'plain')
+  is(await request(await server.connect('127.0.0.4')), 'plain')
 
   await closed
-  equal([await ask(known), await ask(probe)], ['secure', 'plain'])
+  equal([await request(known), await request(probe)], ['secure', 'plain'])
 })
 
-test('connections continue when the port moves to other addresses, or gets another certificate', async () => {
-  await using open = await openPort()
-  const early = await shakeHands(await open.connect())
+test('connections stay open when the port changes its address or certificate', async () => {
+  await using server = await openPort()
+  const early = await shakeHands(await server.connect())
 
-  await open.port.listen(open.number, '127.0.0.2')
-  open.port.secure(await certifyNode(ca, 1, ['127.0.0.1']))
-  is(await open.connect().catch(({ code }) => code), 'ECONNREFUSED')
+  await server.port.listen(server.number, '127.0.0.2')
+  server.port.secure(await certifyNode(ca, 1, ['127.0.0.1']))
+  is(await server.connect().catch(({ code }) => code), 'ECONNREFUSED')
 
-  const late = await shakeHands(await open.connect('127.0.0.1', '127.0.0.2'))
-  equal([await ask(early), await ask(late)], ['secure', 'secure'])
+  const late = await shakeHands(await server.connect('127.0.0.1', '127.0.0.2'))
+  equal([await request(early), await request(late)], ['secure', 'secure'])
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// Checks the certificates with OpenSSL, which did not make them.
+// Verifies our certificates with OpenSSL, an independent implementation.
 
 import { spawnSync } from 'node:child_process'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
@@ -40,11 +40,12 @@ function isValid(cert: string, ...options: string[]): boolean {
 test("a node's certificate is valid only for a server, and a client's only for a client", () => {
   const purposes = (cert: string): string[] =>
     ['sslserver', 'sslclient'].filter((purpose) => isValid(cert, '-purpose', purpose))
+
   equal([purposes(node), purposes(client)], [['sslserver'], ['sslclient']])
   is(new X509Certificate(client).subject, 'CN=ann_b@example')
 })
 
-test("a node's certificate has the names of its host in the form that clients compare, and no invalid one", () => {
+test("a node's certificate lists its host names in normalized form, and omits invalid names", () => {
   const certificate = new X509Certificate(node)
 
   for (const name of ['node1.example', 'xn--bcher-kva.example', 'localhost', hostname().toLowerCase()]) {
@@ -60,9 +61,9 @@ test("a node's certificate has the names of its host in the form that clients co
 })
 
 test('certificates are valid for clients whose clock is wrong', async () => {
-  const at = (days: number): string[] => ['-attime', `${Math.round(Date.now() / 1_000 + days * 86_400)}`]
+  const atDay = (days: number): string[] => ['-attime', `${Math.round(Date.now() / 1_000 + days * 86_400)}`]
   const days = [-2, -0.9, 89, 91, 36_500]
-  const validDays = (cert: string): number[] => days.filter((day) => isValid(cert, ...at(day)))
+  const validDays = (cert: string): number[] => days.filter((day) => isValid(cert, ...atDay(day)))
 
   const expiring = await certifyClient(issuer, 'ann', publicKey, Date.now() + 86_400_000)
 

@@ -1,4 +1,4 @@
-// Unusable certificates, keys and CAs, at each place that loads them.
+// Tests unusable certificates, keys and CAs everywhere they are loaded.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ import { Tls, type TlsPaths } from './files.ts'
 const folder = temporaryFolder('pairs')
 const read = (path: string): string => readFileSync(path, 'utf8')
 
-function create(name: string, options: string): TlsPaths {
+function createPair(name: string, options: string): TlsPaths {
   const cert = join(folder, `${name}.crt`)
   const key = join(folder, `${name}.key`)
   const args = `req -x509 -nodes -days 30 -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1 -newkey ${options}`
@@ -29,15 +29,15 @@ function write(name: string, text: string): string {
 }
 
 const curve = 'ec -pkeyopt ec_paramgen_curve:'
-const rsa = create('rsa', 'rsa:2048')
-const ecdsa = create('ecdsa', `${curve}P-256`)
-const other = create('other', `${curve}P-256`)
-const good = [rsa, ecdsa, other, create('ed25519', 'ed25519')]
+const rsa = createPair('rsa', 'rsa:2048')
+const ecdsa = createPair('ecdsa', `${curve}P-256`)
+const other = createPair('other', `${curve}P-256`)
+const good = [rsa, ecdsa, other, createPair('ed25519', 'ed25519')]
 const empty = write('empty', '')
 
-/** No side of a connection can use these. */
+/** Pairs that neither a client nor a server can use. */
 const broken: readonly TlsPaths[] = [
-  ...good.flatMap(({ cert }) => good.filter((each) => each.cert !== cert).map(({ key }) => ({ cert, key }))),
+  ...good.flatMap(({ cert }) => good.filter((pair) => pair.cert !== cert).map(({ key }) => ({ cert, key }))),
   { ...ecdsa, cert: empty },
   { ...ecdsa, key: empty },
   { cert: ecdsa.key, key: ecdsa.cert },
@@ -52,13 +52,12 @@ function install({ cert, key }: TlsPaths): TlsPaths {
   return paths
 }
 
-test('a node rejects an unusable pair at its start, and keeps the old pair at a reload', () => {
+test('a node rejects an unusable pair at startup, and keeps the old pair on reload', () => {
   const tls = new Tls(install(rsa))
   const { pair } = tls
+  const forClients = createPair('client', `${curve}P-256 -addext extendedKeyUsage=clientAuth`)
 
-  const forClients = create('client', `${curve}P-256 -addext extendedKeyUsage=clientAuth`)
-
-  for (const paths of [...broken, forClients, create('koblitz', `${curve}secp256k1`)]) {
+  for (const paths of [...broken, forClients, createPair('koblitz', `${curve}secp256k1`)]) {
     throws(() => new Tls(install(paths)), /^Cannot use certificate/, JSON.stringify(paths))
     throws(() => tls.reload(), /old certificate stays in use/)
     is(tls.pair, pair)
@@ -71,7 +70,7 @@ test('a node rejects an unusable pair at its start, and keeps the old pair at a 
   }
 })
 
-test('a certificate that is not valid at this time replaces no other, but does not prevent a start', () => {
+test('a certificate outside its validity period is rejected on reload, but does not prevent startup', () => {
   const { now } = Date
   try {
     for (const days of [-1, 31]) {
@@ -94,13 +93,14 @@ test('a client rejects an unusable pair, and a CA without a certificate', () => 
 
 test('after SIGHUP with a key of another type, a node serves its old certificate and reports the problem', async () => {
   const { cert, key } = install(rsa)
-  const program = fileURLToPath(new URL('../../cli/serve.test-support.ts', import.meta.url))
+  const script = fileURLToPath(new URL('../../cli/serve.test-support.ts', import.meta.url))
   const args = ['--dev', '--port', '0', '--tls-cert', cert, '--tls-key', key]
-  const child = spawn(process.execPath, [...process.execArgv, program, ...args])
+  const child = spawn(process.execPath, [...process.execArgv, script, ...args])
   let log = ''
-  child.stdout.on('data', (more) => {
-    log += more
+  child.stdout.on('data', (chunk) => {
+    log += chunk
   })
+
   const isReported = async (ca: string): Promise<boolean> => {
     const nodes = new Nodes([`${/listens on (\S+)/.exec(log)?.[1]}`], {
       ca: read(ca),
@@ -114,10 +114,10 @@ test('after SIGHUP with a key of another type, a node serves its old certificate
 
   try {
     await waitUntil(() => log.includes('in a browser'))
+
     install({ ...ecdsa, key: rsa.key })
     child.kill('SIGHUP')
     await waitUntil(() => isReported(rsa.cert))
-
     match(log, /ERROR.*the key belongs to another certificate/)
 
     install(ecdsa)

@@ -1,4 +1,5 @@
-// The protections of a WebSocket. dispatch/guarantees.slow.test.ts has those that all adapters share.
+// Tests the protections specific to WebSockets. See dispatch/guarantees.slow.test.ts for the protections that
+// all adapters share.
 
 import { once } from 'node:events'
 import { get } from 'node:http'
@@ -24,7 +25,7 @@ const machine = defineMachine({
   reducers: { add: (state) => ++state.count },
 })
 const define = operationsOf<typeof machine>()
-const plain = { role: 'reader', input: z.void(), result: z.unknown() } as const
+const defaults = { role: 'reader', input: z.void(), result: z.unknown() } as const
 const gates: (() => void)[] = []
 const seen = { items: 0, streams: 0 }
 
@@ -37,10 +38,10 @@ const service = defineService({
   commands: { add: 'client' },
   queries: {
     text: query(z.int(), (_, length) => 'x'.repeat(length)),
-    gated: define.query({ ...plain, run: () => new Promise<void>((open) => gates.push(open)) }),
-    never: define.query({ ...plain, waits: true, run: (_, call) => call.until(() => false, Boolean) }),
+    gated: define.query({ ...defaults, run: () => new Promise<void>((open) => gates.push(open)) }),
+    never: define.query({ ...defaults, waits: true, run: (_, call) => call.until(() => false, Boolean) }),
     neverFor: define.query({
-      ...plain,
+      ...defaults,
       input: z.string(),
       waits: true,
       run: (_, call) => call.until(() => false, Boolean),
@@ -48,7 +49,7 @@ const service = defineService({
   },
   watches: {
     endless: define.watch({
-      ...plain,
+      ...defaults,
       open(_, call) {
         seen.streams += 1
         call.defer(() => seen.streams--)
@@ -60,12 +61,12 @@ const service = defineService({
 
 const test = suite('WebSocket')
 
-/** Gives one client room for about 2,000 short calls, whatever the heap is. */
+/** Gives one client room for about 2,000 short calls, regardless of heap size. */
 const callMemoryBytesMax = 512 * 2 ** 20
 const openGroup = (options = {}) =>
   DevGroup.open(service, { log: null, limits: patientLimits, callMemoryBytesMax, ...options })
-const patient = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
-const waits = { options: { holdMs: 50_000 } }
+const longTimeouts = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
+const longPoll = { options: { holdMs: 50_000 } }
 let group: DevGroup<typeof machine>
 
 test.before(async () => {
@@ -75,7 +76,7 @@ test.before(async () => {
 test.after.each(openGates)
 test.after(() => group.close())
 
-test('a foreign page gets no connection, and a foreign host name needs a token', async () => {
+test('a foreign page cannot connect, and a foreign host name requires a token', async () => {
   for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1']) {
     match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
   }
@@ -107,7 +108,7 @@ test('a request that offers another upgrade is served as HTTP', async () => {
   is(response.destroy().statusCode, 200)
 })
 
-test('a revocation or an expiry ends the waits and streams of its token, and no others', async () => {
+test('a revoked or expired token loses its long polls and streams, and other tokens keep theirs', async () => {
   await using secure = await openGroup({ insecure: false })
   using socket = await RawSocket.open(secure.url(1))
   const other = await secure.createToken('bob', { role: 'client' })
@@ -115,7 +116,7 @@ test('a revocation or an expiry ends the waits and streams of its token, and no 
 
   for (const expiresAtMs of [null, Date.now() + 3_000]) {
     const token = await secure.createToken('ann', { role: 'client', expiresAtMs })
-    const waiting = socket.call('/queries/never', { token, ...waits })
+    const waiting = socket.call('/queries/never', { token, ...longPoll })
     const { body } = await socket.begin('/watches/endless', { token })
     const ended = once(body.resume(), 'end')
 
@@ -130,7 +131,7 @@ test('a revocation or an expiry ends the waits and streams of its token, and no 
   equal([kept.body.writable, seen.streams, await countPolls(secure.node(1))], [true, 0, 0])
 })
 
-test('a message that breaks the protocol closes the connection, and an invalid call fails alone', async () => {
+test('a protocol violation closes the connection, but an invalid call does not', async () => {
   const call = '["call",1,"/queries/never"]'
   const frames = [
     '',
@@ -170,11 +171,11 @@ test('a message that breaks the protocol closes the connection, and an invalid c
   is((await socket.call('/metrics'))[0], 404)
 })
 
-test('a short response overtakes a long one, of which only a window is on the way', async () => {
+test('a short response overtakes a long one, which has only one window in flight', async () => {
   using socket = await RawSocket.open(group.url(1), { autoPong: false })
   const pings: Buffer[] = []
-
   socket.webSocket.on('ping', (data) => pings.push(data))
+
   const long = socket.call('/queries/text', { body: '5000000' })
   await waitUntil(() => pings.length >= 4)
   for (let round = 0; round < 20; round++) is((await socket.call('/commands/add'))[0], 200)
@@ -184,8 +185,8 @@ test('a short response overtakes a long one, of which only a window is on the wa
   is(JSON.parse((await long)[1]).result.length, 5_000_000)
 })
 
-test('an unread watch stops, delays no call, and continues without a gap', async () => {
-  await using client = connect<typeof service>(group.url(1), patient)
+test('an unread watch pauses, delays no call, and resumes without a gap', async () => {
+  await using client = connect<typeof service>(group.url(1), longTimeouts)
 
   seen.items = 0
   const watch = client.watch.endless()
@@ -199,15 +200,16 @@ test('an unread watch stops, delays no call, and continues without a gap', async
   await waitUntil(() => seen.streams === 0)
 })
 
-test('the calls of one turn share a connection and an entry, and an abort ends a wait', async () => {
+test('calls made in the same turn share a connection and an entry, and an abort cancels a long poll', async () => {
   const { app, replica } = group.node(1)
-  await using client = connect<typeof service>(group.url(1), patient)
-
+  await using client = connect<typeof service>(group.url(1), longTimeouts)
   await client.submit.add()
+
   const requests: unknown[] = []
   app.server.on('request', ({ url }) => requests.push(url))
   const stop = new AbortController()
   const before = replica.status.applied
+
   const waiting = client.query.never(undefined, { holdMs: 50_000, signal: stop.signal }).catch(String)
   is(new Set(await Promise.all(Array.from({ length: 100 }, () => client.submit.add()))).size, 100)
   ok(replica.status.applied - before < 50)
@@ -219,20 +221,21 @@ test('the calls of one turn share a connection and an entry, and an abort ends a
   await waitUntil(async () => (await countPolls(group.node(1))) === 0)
 })
 
-test('calls beyond the budget wait, also after cancellations, and another client is served', async () => {
+test('calls over the budget wait, even after cancellations, while another client is served', async () => {
   const token = await group.createToken('greedy', { role: 'client' })
-  await using greedy = connect<typeof service>(group.url(1), { ...patient, token })
-  await using other = connect<typeof service>(group.url(1), patient)
-
+  await using greedy = connect<typeof service>(group.url(1), { ...longTimeouts, token })
+  await using other = connect<typeof service>(group.url(1), longTimeouts)
   await greedy.submit.add()
+
   const stop = new AbortController()
-  const ask = (signal?: AbortSignal) =>
+  const startCalls = (signal?: AbortSignal) =>
     Array.from({ length: 1_500 }, () => greedy.query.gated(undefined, { signal }))
-  const cancelled = Promise.allSettled(ask(stop.signal))
+  const cancelled = Promise.allSettled(startCalls(stop.signal))
   await waitUntil(() => gates.length === 1_500)
   stop.abort()
   await cancelled
-  const calls = Promise.all(ask())
+
+  const calls = Promise.all(startCalls())
   await waitUntil(() => gates.length > 1_900)
   await Promise.all([other.submit.add(), other.submit.add(), sleep(200)])
 
@@ -245,7 +248,7 @@ test('calls beyond the budget wait, also after cancellations, and another client
   await calls
 })
 
-test('strangers who confirm no responses leave an identity its whole budget', async () => {
+test("unauthenticated clients that acknowledge no responses do not reduce an identity's budget", async () => {
   await using secure = await openGroup({ insecure: false })
   const token = await secure.createToken('ann', { role: 'client' })
 
@@ -258,7 +261,7 @@ test('strangers who confirm no responses leave an identity its whole budget', as
     strangers.push(socket)
   }
 
-  // A node that has stopped reading a connection says so with pongs.
+  // A node sends pongs to signal that it has stopped reading a connection.
   await waitUntil(() => strangers.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
 
   // After a slow handshake, our own client would use HTTP, where this budget does not apply.
@@ -278,12 +281,15 @@ test('strangers who confirm no responses leave an identity its whole budget', as
   await calls
 })
 
-test('health checks and unknown tokens leave the open reads to identities', async () => {
+test('health checks and unknown tokens cannot exhaust the pending reads', async () => {
   await using secure = await openGroup({ insecure: false })
   const { app, replica } = secure.node(1)
-  const kinds = [{ url: '/healthz' }, { url: '/queries/admin/time', headers: { authorization: 'Bearer x' } }]
+  const requests = [
+    { url: '/healthz' },
+    { url: '/queries/admin/time', headers: { authorization: 'Bearer x' } },
+  ]
 
-  for (const request of kinds) {
+  for (const request of requests) {
     let readsMax = 0
     const countReads = (name: string) =>
       function (this: object, ...options: []) {
@@ -301,7 +307,7 @@ test('health checks and unknown tokens leave the open reads to identities', asyn
   }
 })
 
-test('a call that waits keeps only its own message in memory, and not its frame', async () => {
+test('a waiting call retains only its own message, not the whole frame', async () => {
   const measureHeap = (): number => {
     collectGarbage()
     return process.memoryUsage().heapUsed
@@ -321,7 +327,7 @@ test('a call that waits keeps only its own message in memory, and not its frame'
   ok(bytesPerCall < 40_000, `${bytesPerCall} bytes`)
 })
 
-test('a client that reads gets each of many long responses at its first attempt', async () => {
+test('a client that keeps reading gets many long responses without a retry', async () => {
   using socket = await RawSocket.open(group.url(1))
 
   const calls = Array.from(
@@ -332,13 +338,13 @@ test('a client that reads gets each of many long responses at its first attempt'
   equal(new Set(await Promise.all(calls)), new Set([200]))
 })
 
-test('a node that shuts down says so, completes its calls, and then closes', async () => {
-  await using ending = await openGroup()
-  using socket = await RawSocket.open(ending.url(1))
-  const calls = Promise.all([socket.call('/queries/gated'), socket.call('/queries/never', waits)])
-
+test('on shutdown, a node notifies its clients, completes their calls, and then closes', async () => {
+  await using stopping = await openGroup()
+  using socket = await RawSocket.open(stopping.url(1))
+  const calls = Promise.all([socket.call('/queries/gated'), socket.call('/queries/never', longPoll)])
   await socket.begin('/watches/admin/status')
-  const closed = ending.node(1).app.close()
+
+  const closed = stopping.node(1).app.close()
   await waitUntil(() => socket.heads.some(([type]) => type === 'closing'))
   await sleep(300)
   openGates()
@@ -357,6 +363,7 @@ test('a node closes a connection that is idle, or whose client has died', async 
   using idle = await RawSocket.open(strict.url(1))
   using dead = await RawSocket.open(strict.url(1), { autoPong: false })
   await dead.begin('/watches/endless')
+
   await Promise.all([idle.closed, dead.closed])
   await waitUntil(() => seen.streams === 0)
 })

@@ -1,4 +1,4 @@
-// Tests which entries of the log a reader receives if it is fast, slow or late.
+// Tests which log entries a fast, slow or late reader receives.
 
 import type { History, HistoryBatch, HistoryEntry, HistoryRecord } from '@quorate/core'
 import { test } from 'uvu'
@@ -23,8 +23,8 @@ const entry = (index: number, count: number): HistoryEntry => ({
   records: Array.from({ length: count }, () => record),
 })
 
-/** A feed, and a function that hands it the next batch. */
-function stage() {
+/** Creates a feed, with an `apply` function that delivers the next batch to it. */
+function createFeed() {
   let listener: ((batch: HistoryBatch) => unknown) | null = null
   const follow = (next: typeof listener) => {
     listener = next
@@ -43,47 +43,47 @@ function stage() {
  * Returns the indexes of an event's records, the number of missed entries, and whether the history has
  * started over.
  */
-function read([update]: ReturnType<ReturnType<typeof follow>['next']>): unknown {
+function summarize([update]: ReturnType<ReturnType<typeof follow>['next']>): unknown {
   if (update === undefined) return null
   const { records, missed, restarted } = update
   return [[...new Set(records.map(({ index }) => index))], missed, restarted]
 }
 
 function follow(feed: LogFeed, wake: () => void) {
-  const ends: (() => void)[] = []
-  const next = feed.follow({ wake, defer: (end) => ends.push(end) })
-  return { next: () => next(null, null) ?? [], close: () => ends.map((end) => end()) }
+  const cleanups: (() => void)[] = []
+  const next = feed.follow({ wake, defer: (cleanup) => cleanups.push(cleanup) })
+  return { next: () => next(null, null) ?? [], close: () => cleanups.map((cleanup) => cleanup()) }
 }
 
 test('each reader receives the newest batch, and learns how many entries it has missed', () => {
-  const { feed, apply, isFollowing } = stage()
+  const { feed, apply, isFollowing } = createFeed()
   let woken = 0
 
   const fast = follow(feed, () => {
     woken += 1
   })
-  equal(read(fast.next()), [[], 0, false])
+  equal(summarize(fast.next()), [[], 0, false])
   equal(fast.next(), [])
 
   apply([entry(1, 1), entry(2, 1)])
   const slow = follow(feed, () => {})
-  equal(read(slow.next()), [[], 0, false])
-  equal(read(fast.next()), [[2, 1], 0, false])
+  equal(summarize(slow.next()), [[], 0, false])
+  equal(summarize(fast.next()), [[2, 1], 0, false])
   equal(fast.next(), [])
 
   apply([entry(3, 1)])
-  equal(read(fast.next()), [[3], 0, false])
+  equal(summarize(fast.next()), [[3], 0, false])
 
   apply([entry(8, 1)], { missed: 4 })
-  equal(read(fast.next()), [[8], 4, false])
-  equal(read(slow.next()), [[8], 5, false])
+  equal(summarize(fast.next()), [[8], 4, false])
+  equal(summarize(slow.next()), [[8], 5, false])
 
   apply([entry(1, 1)], { restarted: true })
   apply([entry(2, 1)])
-  equal(read(slow.next()), [[2], 1, true])
+  equal(summarize(slow.next()), [[2], 1, true])
 
   apply([entry(3, 1)])
-  equal(read(slow.next()), [[3], 0, false])
+  equal(summarize(slow.next()), [[3], 0, false])
   is(woken, 6)
 
   fast.close()
@@ -94,12 +94,12 @@ test('each reader receives the newest batch, and learns how many entries it has 
 })
 
 test('readers receive only the newest entries of a long batch, each with all its records', () => {
-  const { feed, apply } = stage()
+  const { feed, apply } = createFeed()
   const reader = follow(feed, () => {})
 
   apply([entry(1, 40), entry(2, 40), entry(3, 40)])
 
-  equal(read(reader.next()), [[3, 2], 1, false])
+  equal(summarize(reader.next()), [[3, 2], 1, false])
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// The log and past states over HTTP, for a service of two parts.
+// Tests reading the log and past states over HTTP, for a service with two parts.
 
 import type { LogRecord } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
@@ -46,6 +46,7 @@ test.before(async (context) => {
   context.group = await DevGroup.open(defineService({ machine }), { log: null, limits })
   const { replica } = context.group.node(1)
   const { submit } = replica.part('notes')
+
   for (const name of ['a', 'b', 'c', 'd', 'e']) {
     await submit.write({ name, text: `first ${name}` })
     if (name === 'b') context.first = replica.status.applied
@@ -63,17 +64,16 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-// biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
-async function ask({ group }: Context, name: string, payload: object = {}): Promise<any> {
+// biome-ignore lint/suspicious/noExplicitAny: tests read any field of a response.
+async function queryAdmin({ group }: Context, name: string, payload: object = {}): Promise<any> {
   const body = (
     await group.node(1).app.inject({ method: 'POST', url: `/queries/admin/${name}`, payload })
   ).json()
   return body.result ?? body
 }
 
-test('the log has the newest records first, with their inputs and results', async (context) => {
-  const { records, last } = await ask(context, 'log')
-
+test('the log lists the newest records first, with their inputs and results', async (context) => {
+  const { records, last } = await queryAdmin(context, 'log')
   const [add, second, long, rejected] = records as LogRecord[]
 
   equal(
@@ -89,61 +89,62 @@ test('the log has the newest records first, with their inputs and results', asyn
 })
 
 test('the log is returned in pages of complete entries, back to the first one', async (context) => {
-  const all: LogRecord[] = (await ask(context, 'log')).records
+  const all: LogRecord[] = (await queryAdmin(context, 'log')).records
   const paged: LogRecord[] = []
 
   for (let before: number | null | undefined; before !== null; ) {
-    const page = await ask(context, 'log', { limit: 2, ...(before && { before }) })
+    const page = await queryAdmin(context, 'log', { limit: 2, ...(before && { before }) })
     paged.push(...page.records)
     before = page.before
   }
 
   equal(paged, all)
 
-  const { records } = await ask(context, 'log', { limit: 1 })
+  const { records } = await queryAdmin(context, 'log', { limit: 1 })
   is(records.length, 3)
 })
 
-test('records are found by their service and their text', async (context) => {
-  const namesOf = async (query: object): Promise<string[]> =>
-    (await ask(context, 'log', { ...query })).records.map(({ name }: LogRecord) => name)
+test('records can be filtered by service and by text', async (context) => {
+  const findNames = async (query: object): Promise<string[]> =>
+    (await queryAdmin(context, 'log', { ...query })).records.map(({ name }: LogRecord) => name)
 
-  equal(await namesOf({ service: 'totals' }), ['add'])
-  equal(await namesOf({ text: 'second b' }), ['write'])
-  equal(await namesOf({ text: 'second b', service: 'totals' }), [])
+  equal(await findNames({ service: 'totals' }), ['add'])
+  equal(await findNames({ text: 'second b' }), ['write'])
+  equal(await findNames({ text: 'second b', service: 'totals' }), [])
 })
 
 test('any past state can be read, part by part', async (context) => {
   const { first } = context
+  const readState = (path: readonly string[], query = {}, index = first) =>
+    queryAdmin(context, 'logState', { index, path, ...query })
 
-  const at = (path: readonly string[], query = {}, index = first) =>
-    ask(context, 'logState', { index, path, ...query })
   equal(
-    (await at([])).entries.map(({ key }: { key: string }) => key),
+    (await readState([])).entries.map(({ key }: { key: string }) => key),
     ['notes', 'totals'],
   )
 
-  const texts = await at(['notes', 'texts'])
+  const texts = await readState(['notes', 'texts'])
   equal([texts.kind, texts.size, texts.after], ['table', 2, null])
   equal(texts.entries[1], { key: 'b', kind: 'object', size: 1, preview: '{"text":"first b"}' })
-  equal(await at(['notes', 'texts', 'b', 'text']), {
+  equal(await readState(['notes', 'texts', 'b', 'text']), {
     index: first,
     kind: 'value',
     size: null,
     value: 'first b',
     after: null,
   })
-  is((await at(['notes', 'texts', 'c'])).kind, 'none')
-  is((await at(['notes', 'texts', 'b', 'text'], {}, first - 1)).kind, 'none')
-  is((await at(['notes', 'counts', '1'])).value, 'one')
-  is((await at(['notes', 'tags', '0'])).value, 'x')
-  is((await at(['totals', 'list', '2'])).value, 3)
-  equal((await at(['totals', 'madeAt'])).value, { $date: '1970-01-01T00:00:00.000Z' })
-  is((await at(['totals', 'constructor'])).kind, 'none')
+
+  is((await readState(['notes', 'texts', 'c'])).kind, 'none')
+  is((await readState(['notes', 'texts', 'b', 'text'], {}, first - 1)).kind, 'none')
+  is((await readState(['notes', 'counts', '1'])).value, 'one')
+  is((await readState(['notes', 'tags', '0'])).value, 'x')
+  is((await readState(['totals', 'list', '2'])).value, 3)
+  equal((await readState(['totals', 'madeAt'])).value, { $date: '1970-01-01T00:00:00.000Z' })
+  is((await readState(['totals', 'constructor'])).kind, 'none')
 })
 
 test('long tables and lists are returned in pages', async (context) => {
-  const { last } = await ask(context, 'log')
+  const { last } = await queryAdmin(context, 'log')
   for (const [path, expected] of [
     [
       ['notes', 'texts'],
@@ -157,7 +158,12 @@ test('long tables and lists are returned in pages', async (context) => {
     const keys: string[] = []
 
     for (let after: string | null | undefined; after !== null; ) {
-      const page = await ask(context, 'logState', { index: last, path, limit: 2, ...(after && { after }) })
+      const page = await queryAdmin(context, 'logState', {
+        index: last,
+        path,
+        limit: 2,
+        ...(after && { after }),
+      })
       keys.push(...page.entries.map(({ key }: { key: string }) => key))
       after = page.after
     }
@@ -167,16 +173,16 @@ test('long tables and lists are returned in pages', async (context) => {
 })
 
 test('the error for an unknown entry or an invalid path says what would work', async (context) => {
-  const unknown = await ask(context, 'logState', { index: 1000 })
+  const unknown = await queryAdmin(context, 'logState', { index: 1000 })
 
   is(unknown.error.code, 'no-such-entry')
   match(unknown.error.message, /has entries \d+ to \d+, but no state .* after entry 1000/)
-  match((await ask(context, 'logState', { index: 2, path: 'notes' })).error.message, /path: .*array/)
+  match((await queryAdmin(context, 'logState', { index: 2, path: 'notes' })).error.message, /path: .*array/)
 })
 
 test('each change of a value is found, with the commands that may have caused it', async (context) => {
   const path = ['notes', 'texts', 'b', 'text']
-  const { changes } = await ask(context, 'logChanges', { path })
+  const { changes } = await queryAdmin(context, 'logChanges', { path })
 
   const described = changes.map(({ before, after, records }: (typeof changes)[number]) => [
     before,
@@ -188,14 +194,14 @@ test('each change of a value is found, with the commands that may have caused it
     ['first b', 'second b', [{ name: 'b', text: 'second b' }]],
     [undefined, 'first b', [{ name: 'b', text: 'first b' }]],
   ])
-  equal((await ask(context, 'logChanges', { path, limit: 1 })).changes, [changes[0]])
-  equal((await ask(context, 'logChanges', { path, before: changes[0].index })).changes, [changes[1]])
+  equal((await queryAdmin(context, 'logChanges', { path, limit: 1 })).changes, [changes[0]])
+  equal((await queryAdmin(context, 'logChanges', { path, before: changes[0].index })).changes, [changes[1]])
 
-  const sums = await ask(context, 'logChanges', { path: ['totals', 'sum'] })
+  const sums = await queryAdmin(context, 'logChanges', { path: ['totals', 'sum'] })
   equal([sums.changes.length, sums.changes[0].records.length], [1, 3])
 })
 
-test('a page has fewer changes if they are long, and the next page has the rest', async (context) => {
+test('long changes are split across pages', async (context) => {
   const { submit } = context.group.node(1).replica.part('notes')
 
   for (let count = 0; count < 6; count++) {
@@ -206,7 +212,7 @@ test('a page has fewer changes if they are long, and the next page has the rest'
   const pages: number[] = []
   for (let before: number | null | undefined; before !== null; ) {
     const query = { path: ['notes', 'texts', 'long', 'text'], ...(before && { before }) }
-    const page = await ask(context, 'logChanges', query)
+    const page = await queryAdmin(context, 'logChanges', query)
     found.push(...page.changes.map(({ after }: { after: string }) => after[0]))
     pages.push(page.changes.length)
     before = page.before
@@ -221,15 +227,14 @@ test('new records are sent to readers', async (context) => {
   const nodes = new Nodes([group.url(2)], {})
   const watch = connectAdmin(nodes).watch.log()
   await watch.start()
+
   await group.node(1).replica.part('totals').submit.add(1)
 
   for await (const data of watch) {
     const [record] = data.records
-
     if (record === undefined) continue
 
     equal([record.name, record.input, data.missed, data.restarted], ['add', 1, 0, false])
-
     break
   }
 

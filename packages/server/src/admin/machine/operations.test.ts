@@ -1,4 +1,4 @@
-// The current state of a machine over HTTP, for a service of two parts.
+// Tests inspecting a machine's current state over HTTP, for a service with two parts.
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import { combine, defineMachine, type EffectOutcome, Table } from '@quorate/core'
@@ -47,6 +47,7 @@ const test = suite<Context>('the current state')
 test.before(async (context) => {
   const limits = { deadlineMs: 60_000 }
   context.group = await DevGroup.open(defineService({ machine }), { log: null, limits })
+
   const { submit } = context.group.node(1).replica.part('library')
   await submit.add({ title: 'emma', authors: ['austen'], year: 1815 })
   await submit.add({ title: 'tales', authors: ['grimm, j', 'grimm, w'], year: 1812 })
@@ -55,7 +56,7 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
-const ask = ({ group }: Context, name: string, payload?: object, token?: string) =>
+const queryAdmin = ({ group }: Context, name: string, payload?: object, token?: string) =>
   group.node(2).app.inject({
     method: 'POST',
     url: `/queries/admin/${name}`,
@@ -64,22 +65,26 @@ const ask = ({ group }: Context, name: string, payload?: object, token?: string)
   })
 
 const list = async <Item>(context: Context, name: string, input: object): Promise<MachineList<Item>> =>
-  (await ask(context, name, { service: 'library', ...input })).json().result
+  (await queryAdmin(context, name, { service: 'library', ...input })).json().result
 
 test('each service lists its fields, and each field has a value', async (context) => {
-  equal((await ask(context, 'machine')).json().result.services[0].fields, [
+  equal((await queryAdmin(context, 'machine')).json().result.services[0].fields, [
     { name: 'books', rows: 3, indexes: ['author', 'year'] },
     { name: 'openedAt', rows: null, indexes: [] },
   ])
-  equal((await ask(context, 'value', { service: 'library', field: 'books', key: 'tao' })).json().result, {
-    value: { authors: [], year: -400 },
-  })
+  equal(
+    (await queryAdmin(context, 'value', { service: 'library', field: 'books', key: 'tao' })).json().result,
+    {
+      value: { authors: [], year: -400 },
+    },
+  )
+
   for (const [query, input] of [
     ['value', { field: '__proto__' }],
     ['timers', { service: 'none' }],
     ['rows', { service: 'library', table: 'books', index: 'x' }],
   ] as const) {
-    is((await ask(context, query, input)).statusCode, 404, query)
+    is((await queryAdmin(context, query, input)).statusCode, 404, query)
   }
 })
 
@@ -96,7 +101,7 @@ test('a table is searched by key or by an index, and each row is listed once', a
   equal(await find({ index: 'year', search: '1815' }), ['emma', false])
 })
 
-test('timers are listed in the order of firing, until their inputs are too large', async (context) => {
+test('timers are listed in firing order, and the list is truncated if their inputs are too large', async (context) => {
   const { submit } = context.group.node(1).replica.part('library')
 
   await submit.lend({ title: 'emma', days: 2, note: 'later' })
@@ -109,10 +114,10 @@ test('timers are listed in the order of firing, until their inputs are too large
       ['emma', 'remind', 'later'],
     ],
   )
-  equal((await ask(context, 'timers', { service: 'other' })).json().result.items, [])
+  equal((await queryAdmin(context, 'timers', { service: 'other' })).json().result.items, [])
 
-  for (let each = 0; each < 20; each++) {
-    await submit.lend({ title: `big ${each}`, days: 3, note: 'x'.repeat(60_000) })
+  for (let index = 0; index < 20; index++) {
+    await submit.lend({ title: `big ${index}`, days: 3, note: 'x'.repeat(60_000) })
   }
 
   const large = await list<TimerInfo>(context, 'timers', { search: 'big' })
@@ -134,9 +139,10 @@ test('an effect shows its attempts and its last error', async (context) => {
 
 test('only operators see values', async (context) => {
   const token = await context.group.createToken('eve', { role: 'client' })
-  is((await ask(context, 'machine', undefined, token)).statusCode, 200)
+
+  is((await queryAdmin(context, 'machine', undefined, token)).statusCode, 200)
   for (const path of ['value', 'rows', 'timers', 'effects']) {
-    is((await ask(context, path, {}, token)).statusCode, 403, path)
+    is((await queryAdmin(context, path, {}, token)).statusCode, 403, path)
   }
 })
 

@@ -1,5 +1,5 @@
-// An operator who knows nothing does what the messages say, after each history of failures and under each
-// policy. The group must become healthy, and keep its data unless the message has warned of a loss.
+// Simulates an operator who blindly follows the advice in the status, after each history of failures and
+// under each quorum policy. The group must recover, and keep its data unless the advice warned of a loss.
 
 import type { ForceOrder, QuorumPolicy } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -16,14 +16,14 @@ import { reportFenced } from './fencing.ts'
 import { force } from './force.ts'
 import { type Counter, Hosts, hangMs } from './hosts.test-support.ts'
 
-/** Waits until a replica has noticed who is absent, and either works or knows why it cannot. */
+/** Waits until a replica has noticed the absent nodes, and is either primary or knows why it is not. */
 const settle = (hosts: Hosts, nodeid: number): Promise<void> =>
   waitUntil(() => {
     const { members, primary, obstacle } = hosts.replica(nodeid).status
     return members.length + hosts.absent.length === hosts.nodeids.length && (primary || obstacle !== null)
   }, `an outcome on node ${nodeid}`)
 
-/** Reports the absent nodes as fenced. The last report must succeed exactly if the group then works. */
+/** Reports the absent nodes as fenced. The last report must succeed if and only if the group then works. */
 async function fence(hosts: Hosts, nodeid: number): Promise<void> {
   const replica = hosts.replica(nodeid)
   let hasSucceeded = false
@@ -43,10 +43,9 @@ function toRejection(error: unknown): RequestError {
   throw error
 }
 
-/** Gives an order. If the node rejects it, gives the one that the node suggests, which must work. */
+/** Sends a force order. If the node rejects it, sends the order that the node suggests, which must work. */
 async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void> {
   const result = await force(replica, order, hangMs).catch(toRejection)
-
   if (!(result instanceof RequestError)) return
 
   const { order: suggested } = result.details as { order?: ForceOrder }
@@ -56,20 +55,18 @@ async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void
 }
 
 /**
- * Follows the status of a node until it works, without starting other nodes. Returns whether that took
- * `force`.
+ * Follows a node's advice until it works, without starting other nodes. Returns whether `force` was needed.
  */
 async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): Promise<boolean> {
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)
   if (replica.status.primary) return false
+
   const advice = describeFinding(explainOutage(replica.status))
 
   if (advice.includes('`pcs quorum unblock`')) {
     seen.add('unblock')
-
     not.match(advice, 'quorate force')
-
     await fence(hosts, nodeid)
     await hosts.unblock(nodeid)
   } else if (advice.includes('`quorate fenced')) {
@@ -78,10 +75,8 @@ async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): P
     await fence(hosts, nodeid)
   } else if (advice.includes('`quorate force')) {
     seen.add('force')
-
     if (hosts.policy === 'votequorum') match(advice, /cannot know|newer data/)
     await expectNothingSafer(hosts, nodeid)
-
     await forceAsAdvised(replica, { missing: hosts.absent })
     return true
   } else {
@@ -102,10 +97,9 @@ async function expectNothingSafer(hosts: Hosts, nodeid: number): Promise<void> {
 /** Checks that all nodes vote, have the same data, and can each hand over. */
 async function expectHealth(hosts: Hosts): Promise<void> {
   const replicas = hosts.nodeids.map((nodeid) => hosts.replica(nodeid))
-
   await Promise.all(replicas.map((replica) => replica.ready({ deadlineMs: hangMs })))
 
-  // The autopilot of a service does this.
+  // In a service, the autopilot does this.
   if (hosts.policy === 'majority') {
     await hosts.replica(1).admin.changeVoters({ add: hosts.nodeids, deadlineMs: hangMs })
   }
@@ -165,6 +159,7 @@ async function play(hosts: Hosts, history: History, seen: Set<string>): Promise<
   await settle(hosts, 1)
   if (history.isFenced) await fence(hosts, 1)
   if (hosts.replica(1).status.primary) await hosts.write(1)
+
   const nodeid = (await sequels[history.sequel]?.(hosts)) as number
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)
@@ -197,7 +192,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
   for (const nodeids of clusters) {
     const group = `${nodeids.length} hosts with ${policy}`
 
-    test(`${group}: the advice leads back to health after each history`, async () => {
+    test(`${group}: following the advice restores health after every history`, async () => {
       const seen = new Set<string>()
 
       const failures = await Promise.all(
@@ -259,7 +254,7 @@ function forceVoters(replica: Counter, hint = ''): Promise<void> {
 }
 
 for (const isBack of [true, false]) {
-  test(`with votequorum, the advice gives a node its vote back, ${isBack ? 'after' : 'before'} it returns`, async () => {
+  test(`with votequorum, the advice restores a node's vote ${isBack ? 'after' : 'before'} it returns`, async () => {
     await using hosts = await Hosts.start('votequorum', [1, 2])
     const replica = hosts.replica(1)
 
@@ -267,6 +262,7 @@ for (const isBack of [true, false]) {
     await settle(hosts, 1)
     await force(replica, { missing: [2], voters: [1], yes: true }, hangMs)
     if (isBack) await hosts.boot(2).then(() => hosts.replica(2).ready())
+
     const settings = { twoNode: true, device: { model: undefined, votes: undefined } }
     const [problem] = findToleranceProblems(replica.status.voters, hosts.nodeids, settings)
     await replica.ready()
@@ -285,6 +281,7 @@ test('with votequorum, the advice removes a voter that the configuration no long
   await hosts.boot(1, [1, 2])
   const replica = hosts.replica(1)
   const findProblems = followWarnings(replica, () => [1, 2])
+
   await replica.ready()
   await forceVoters(replica, findProblems()[0]?.hint)
 
@@ -309,6 +306,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
     await hosts.losePower(2)
     await settle(hosts, 1)
     await fence(hosts, 1)
+
     const handOver = 'Node 2 has handed over to node 1. From now on, the newest data is there'
     const expected = [`1: ${handOver}`, '1: Node 2 has caught up, and votes again', `2: ${handOver}`]
     equal(lines.sort(), policy === 'majority' ? [] : expected.sort())

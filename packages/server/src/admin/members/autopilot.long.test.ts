@@ -1,4 +1,4 @@
-// The autopilot with nodes in this process. Each node has its own map.
+// Tests the autopilot with in-process nodes, each of which has its own map.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
@@ -37,7 +37,7 @@ class Group {
     return this.#nodes.get(nodeid) as Node
   }
 
-  /** Gives these hosts a node list. */
+  /** Sets the node list on the given hosts. */
   async list(hosts: readonly number[], listed: readonly number[]): Promise<void> {
     const nodelist = { node: listed.map((nodeid) => ({ nodeid, name: `host${nodeid}` })) }
     const quorate = { voters: this.#settings, http: { deadlineMs: 60_000 } }
@@ -72,10 +72,7 @@ class Group {
     await waitUntil(() => this.voters === voters)
   }
 
-  /**
-   * Checks that the voters stay as they are, although this node is up to date for three turns of the
-   * autopilot.
-   */
+  /** Checks that the voters do not change, although `standby` is up to date for three autopilot rounds. */
   async assertStay(voters: string, standby: number): Promise<void> {
     await waitUntil(() => this.node(1).replica.status.upToDate.includes(standby))
     await sleep(3_500)
@@ -83,11 +80,11 @@ class Group {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#nodes.values()].map((each) => each.close()))
+    await Promise.all([...this.#nodes.values()].map((node) => node.close()))
   }
 }
 
-test('running nodes show a new entry of the list, and add its node once all present voters list it', async () => {
+test('a newly listed node appears in the status, and gets a vote once all running voters list it', async () => {
   await using group = await Group.open([1, 2, 3])
 
   await group.list([1, 2, 4], [1, 2, 3, 4])
@@ -107,8 +104,10 @@ test('running nodes show a new entry of the list, and add its node once all pres
 
 test('a standby without a disk gets no vote', async () => {
   await using group = await Group.open([1])
+
   await group.list([1, 2], [1, 2])
   await group.start(2, { hasDisk: false })
+
   await group.assertStay('1', 2)
 })
 
@@ -117,19 +116,20 @@ test('a node that was removed by command stays a standby, until it is added or i
 
   await changeVoters(group.node(2).service, { remove: [2, 3] })
   await group.assertStay('1', 3)
-  await changeVoters(group.node(1).service, { add: [2] })
 
+  await changeVoters(group.node(1).service, { add: [2] })
   equal(listRemoved(group.node(1).replica), [3])
 
   await group.stop(3)
   await group.list([1, 2], [1, 2])
   await waitUntil(() => listRemoved(group.node(1).replica).length === 0)
+
   await group.list([1, 2, 3], [1, 2, 3])
   await group.start(3)
   await group.untilVoters('1,2,3')
 })
 
-test('the drain of a node ends when it has stopped and left the node list', async () => {
+test("a node's drain is cleared once it has stopped and left the node list", async () => {
   await using group = await Group.open([1, 2, 3])
   const { replica } = group.node(1)
 
@@ -141,7 +141,7 @@ test('the drain of a node ends when it has stopped and left the node list', asyn
   is(replica.status.drains[0]?.nodeid, 2)
 })
 
-test('a standby replaces a voter that stays away, which returns as a standby', async () => {
+test('a standby replaces a long-absent voter, which later rejoins as a standby', async () => {
   await using group = await Group.open([1, 2, 3, 4], { max: 3, replaceAfterMs: 2_000 })
 
   is(group.voters, '1,2,3')
@@ -157,9 +157,11 @@ test('a standby replaces a voter that stays away, which returns as a standby', a
 
 test('both kinds of changes can be turned off', async () => {
   await using group = await Group.open([1, 2, 3], { followNodeList: false, replaceAfterMs: 0 })
+
   await group.list([1, 2, 4], [1, 2, 4])
   await group.stop(3)
   await group.start(4)
+
   await group.assertStay('1,2,3', 4)
 })
 

@@ -40,6 +40,7 @@ test.before.each(async (context) => {
   const [survivor, ...others] = await Promise.all(voters.map((node) => open(network, node)))
   context.network = network
   context.survivor = survivor as Context['survivor']
+
   await Promise.all([survivor, ...others].map((replica) => replica?.ready()))
   await Promise.all(others.map((replica) => replica.close()))
   await waitUntil(() => context.survivor.status.obstacle?.reason === 'no-quorum')
@@ -47,8 +48,8 @@ test.before.each(async (context) => {
 
 test.after.each(({ survivor }) => survivor.close())
 
-/** Returns the refusal of an order, or `null` if the group continues. */
-function rejection(
+/** Returns the error if the order is rejected, or `null` if the group continues. */
+function tryForce(
   { survivor }: Context,
   order: ForceOrder,
   deadlineMs = 60_000,
@@ -59,29 +60,30 @@ function rejection(
   )
 }
 
-for (const [given, why] of [
+for (const [order, reason] of [
   [{}, /not listed: 2, 3/],
   [{ missing: [2] }, /not listed: 3/],
   [{ missing: [2, 3] }, /would vote \(1, 2, 3\) must be in the view/],
   [{ missing: [2, 3], voters: [1, 2] }, /would vote \(1, 2\) must be in the view/],
 ] as const) {
-  test(`the order ${JSON.stringify(given)} is refused at once, and the error contains an order that works`, async (context) => {
-    const error = await rejection(context, given)
+  test(`the order ${JSON.stringify(order)} is rejected immediately, and the error suggests an order that works`, async (context) => {
+    const error = await tryForce(context, order)
 
     equal([error?.status, error?.code], [409, 'no-quorum'])
-    match(error?.message ?? '', why)
+    match(error?.message ?? '', reason)
 
     const details = error?.details as { order: ForceOrder }
-    is(await rejection(context, details.order), null)
+    is(await tryForce(context, details.order), null)
     is(context.survivor.status.primary, true)
   })
 }
 
-test('an order is refused while the group has a majority', async (context) => {
-  await rejection(context, { missing: [2, 3], voters: [1] })
+test('an order is rejected while the group has a majority', async (context) => {
+  await tryForce(context, { missing: [2, 3], voters: [1] })
   const standbys = await Promise.all([2, 3].map((node) => open(context.network, node)))
   await Promise.all([context.survivor, ...standbys].map((replica) => replica.barrier()))
-  const error = await rejection(context, { voters })
+
+  const error = await tryForce(context, { voters })
 
   equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'rejected', [1]])
   match(error?.message ?? '', 'quorate members')
@@ -91,7 +93,6 @@ test('an order is refused while the group has a majority', async (context) => {
 
 test('an order that has taken effect succeeds, even if the group cannot commit yet', async ({ survivor }) => {
   const { status } = survivor
-
   const replica = {
     status,
     on: () => () => {},
@@ -108,10 +109,10 @@ test('an order that has taken effect succeeds, even if the group cannot commit y
 test('an order fails if the missing nodes return before a round has carried it out', async () => {
   const network = new MemoryNetwork({ nodes: voters })
   const [first, ...others] = await Promise.all([open(network, 1), open(network, 2), open(network, 3)])
-
   await Promise.all([first, ...others].map((replica) => replica.ready()))
   network.partition([[1], [2, 3]])
   await waitUntil(() => first.status.obstacle?.reason === 'no-quorum')
+
   const forcing = force(first, { missing: [2, 3], voters: [1] }, 60_000)
   network.heal()
   const error = await forcing.catch((error) => error)
@@ -139,14 +140,13 @@ test('an order succeeds if it follows an ordinary epoch whose event comes late',
       },
     },
   }
-
   const order = { missing: [2, 3], voters: [1] }
 
   is((await force(replica as ForcedReplica, order, 60_000)).primary, true)
 })
 
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {
-  await rejection(context, { missing: [2, 3], voters: [1] })
+  await tryForce(context, { missing: [2, 3], voters: [1] })
   const { survivor } = context
   const replica: ForcedReplica = {
     status: { ...survivor.status, primary: false },
@@ -166,9 +166,9 @@ test('an order can succeed even if an earlier round fails while the order waits'
       return survivor.status
     },
     on(name, listener) {
-      // Simulates an old round that ends after `force` listens, and before the order has an effect.
-      const hear = listener as (event: object) => void
-      if (name === 'no-quorum') setImmediate(hear, { obstacle: survivor.status.obstacle })
+      // Simulates an old round that finishes after `force` listens, and before the order has an effect.
+      const notify = listener as (event: object) => void
+      if (name === 'no-quorum') setImmediate(notify, { obstacle: survivor.status.obstacle })
       return survivor.on(name, listener)
     },
     admin: { force: () => void setTimeout(() => survivor.admin.force(order), 20) },
@@ -210,18 +210,19 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
   equal(response.members, status.members)
 })
 
-test('an order that cannot work is answered with the obstacle, at the latest after its deadline', async (context) => {
+test('an impossible order fails with the obstacle, no later than its deadline', async (context) => {
   const order = { missing: [2, 3], voters: [3] }
   for (const deadlineMs of [60_000, 100]) {
-    const error = await rejection(context, order, deadlineMs)
+    const error = await tryForce(context, order, deadlineMs)
     equal([error?.status, error?.code], [409, 'no-voter'])
   }
 })
 
-test('an order to a replica without Corosync is refused', async (context) => {
+test('a replica without Corosync rejects an order', async (context) => {
   context.network.crashNode(1)
   await waitUntil(() => context.survivor.status.members.length === 0)
-  const error = await rejection(context, { missing: [2, 3], voters: [1] })
+
+  const error = await tryForce(context, { missing: [2, 3], voters: [1] })
 
   equal([error?.status, error?.code], [503, 'corosync-down'])
   match(error?.message ?? '', 'systemctl start corosync')
@@ -229,7 +230,7 @@ test('an order to a replica without Corosync is refused', async (context) => {
 
 test.run()
 
-const logTest = suite('log of whether the replica can commit')
+const logTest = suite('quorum log')
 
 logTest('each change is logged as one line that says what is missing and what to do', async () => {
   const nodes = [1, 2]
@@ -255,15 +256,18 @@ logTest('each change is logged as one line that says what is missing and what to
 
   const untilLogged = async (count: number): Promise<void> => {
     await waitUntil(() => lines.length >= count)
-    for (const [place, line] of lines.entries()) match(line, expected[place] ?? /^$/)
+    for (const [index, line] of lines.entries()) match(line, expected[index] ?? /^$/)
   }
+
   logQuorum(first, (line) => lines.push(line))
   await untilLogged(1)
   const second = await open(2)
   await untilLogged(2)
+
   const late: string[] = []
-  const endLate = logQuorum(first, (line) => late.push(line))
-  endLate()
+  const stopLate = logQuorum(first, (line) => late.push(line))
+  stopLate()
+
   network.partition([[1], [2]])
   await untilLogged(3)
   network.heal()

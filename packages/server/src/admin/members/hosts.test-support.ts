@@ -1,5 +1,5 @@
-// Hosts in one process, which stop, lose power and boot. Their quorum is that of Corosync with `two_node`, or
-// with `last_man_standing`: a host that has booted waits for all others once, and is quorate from then on.
+// Simulated hosts that can stop, lose power and boot. Their quorum mimics Corosync with `two_node` or
+// `last_man_standing`: after booting, a host waits for all other hosts once, and is quorate from then on.
 
 import {
   defineMachine,
@@ -60,7 +60,7 @@ export class Hosts {
     return replica
   }
 
-  /** The nodes whose service does not run. */
+  /** The nodes whose service is not running. */
   get absent(): number[] {
     return this.nodeids.filter((nodeid) => !this.#running.has(nodeid))
   }
@@ -74,6 +74,7 @@ export class Hosts {
     if (this.#off.delete(nodeid)) this.#waiting.add(nodeid)
     if (this.#off.size === 0) this.#waiting.clear()
     this.#network.restartNode(nodeid)
+
     const disk = this.#disks.get(nodeid) ?? new MemoryDisk()
     this.#disks.set(nodeid, disk)
     const replica = await openReplica({
@@ -116,11 +117,16 @@ export class Hosts {
     return this.#waiting.has(nodeid)
   }
 
-  /** Acts as `pcs quorum unblock`. @throws {Error} the host does not wait, so pcs would fail */
+  /**
+   * Simulates `pcs quorum unblock`.
+   *
+   * @throws {Error} the host is not waiting, so pcs would fail
+   */
   async unblock(nodeid: number): Promise<void> {
     if (!this.#waiting.delete(nodeid)) throw new Error('The cluster is not waiting for any nodes')
+
     const view = this.replica(nodeid).once('view')
-    this.#network.reform(this.nodeids.filter((each) => !this.#off.has(each)))
+    this.#network.reform(this.nodeids.filter((host) => !this.#off.has(host)))
     await view
   }
 

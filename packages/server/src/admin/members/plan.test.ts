@@ -1,4 +1,4 @@
-// Checks the rules of automatic changes in every situation of up to seven nodes.
+// Checks the rules for automatic voter changes, exhaustively for up to seven nodes.
 
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -10,9 +10,9 @@ const defaults = voterSettings.parse({})
 const kinds = ['working', 'away', 'gone', 'unlisted working', 'unlisted away', 'standby'] as const
 type Kind = (typeof kinds)[number]
 
-function describe(nodes: readonly Kind[]): Situation {
+function toSituation(nodes: readonly Kind[]): Situation {
   const find = (pattern: RegExp): number[] =>
-    nodes.flatMap((kind, place) => (pattern.test(kind) ? [place + 1] : []))
+    nodes.flatMap((kind, index) => (pattern.test(kind) ? [index + 1] : []))
   return {
     voters: find(/working|away|gone/),
     listed: find(/^(?!unlisted)/),
@@ -22,32 +22,31 @@ function describe(nodes: readonly Kind[]): Situation {
   }
 }
 
-function* combine(count: number, from: number = 0): Iterable<Kind[]> {
+function* combinations(count: number, from: number = 0): Iterable<Kind[]> {
   yield []
   if (count === 0) return
-  for (const [place, kind] of kinds.entries()) {
-    if (place >= from) for (const rest of combine(count - 1, place)) yield [kind, ...rest]
+  for (const [index, kind] of kinds.entries()) {
+    if (index >= from) for (const rest of combinations(count - 1, index)) yield [kind, ...rest]
   }
 }
 
 /** Counts how many voters can fail, one after the other, before the majority is lost. */
-function countSurvived({ voters, working }: Situation): number {
+function faultTolerance({ voters, working }: Situation): number {
   let failures = -1
   while (2 * (working.length - failures - 1) > voters.length) failures++
   return failures
 }
 
-/** Carries out changes until none is left. Returns all situations on the way. */
+/** Applies planned changes until none is left, and returns each situation along the way. */
 function settle(first: Situation, settings: VoterSettings): Situation[] {
   const change = planChange(first, settings)
-
   if (change === null) return [first]
 
   const { add, remove } = change
-  ok(add.length <= 1 && remove.length <= 1 && add.every((each) => first.standbys.includes(each)))
+  ok(add.length <= 1 && remove.length <= 1 && add.every((nodeid) => first.standbys.includes(nodeid)))
 
   const without = (list: readonly number[], gone = remove): number[] =>
-    list.filter((each) => !gone.includes(each))
+    list.filter((nodeid) => !gone.includes(nodeid))
   const next = {
     listed: first.listed,
     voters: [...without(first.voters), ...add],
@@ -59,24 +58,25 @@ function settle(first: Situation, settings: VoterSettings): Situation[] {
   return [first, ...settle(next, settings)]
 }
 
-test('no change loses the majority, exceeds the limit, or survives fewer failures unless the list has shrunk', () => {
+test('no change loses the majority, exceeds the limit, or lowers fault tolerance unless the list shrank', () => {
   let changes = 0
 
-  for (const situation of [...combine(7)].map(describe).filter((each) => countSurvived(each) >= 0)) {
+  for (const situation of [...combinations(7)]
+    .map(toSituation)
+    .filter((candidate) => faultTolerance(candidate) >= 0)) {
     for (const followNodeList of [true, false]) {
       for (const max of [1, 3, 5]) {
         const steps = settle(situation, { ...defaults, followNodeList, max })
-        for (const [place, after] of steps.slice(1).entries()) {
-          const before = steps[place] as Situation
-          const story = JSON.stringify({ followNodeList, max, before, after })
-          const removed = before.voters.filter((each) => !after.voters.includes(each))
+        for (const [index, after] of steps.slice(1).entries()) {
+          const before = steps[index] as Situation
+          const label = JSON.stringify({ followNodeList, max, before, after })
+          const removed = before.voters.filter((nodeid) => !after.voters.includes(nodeid))
+          const hasShrunk = removed.some((nodeid) => !before.listed.includes(nodeid))
 
-          const hasShrunk = removed.some((each) => !before.listed.includes(each))
-
-          ok(countSurvived(after) >= (hasShrunk ? 0 : countSurvived(before)), story)
-          ok(after.voters.length <= Math.max(max, before.voters.length), story)
-          ok(hasShrunk || removed.every((each) => before.gone.includes(each)), story)
-          ok(followNodeList || (!hasShrunk && after.voters.length === before.voters.length), story)
+          ok(faultTolerance(after) >= (hasShrunk ? 0 : faultTolerance(before)), label)
+          ok(after.voters.length <= Math.max(max, before.voters.length), label)
+          ok(hasShrunk || removed.every((nodeid) => before.gone.includes(nodeid)), label)
+          ok(followNodeList || (!hasShrunk && after.voters.length === before.voters.length), label)
 
           changes++
         }
@@ -87,7 +87,7 @@ test('no change loses the majority, exceeds the limit, or survives fewer failure
   ok(changes > 1_000)
 })
 
-test('the group ends with the voters that the documentation promises', () => {
+test('the group settles on the documented voters', () => {
   const working = (count: number): Kind[] => Array(count).fill('working')
 
   const cases: readonly (readonly [readonly Kind[], string, Partial<VoterSettings>?])[] = [
@@ -107,7 +107,7 @@ test('the group ends with the voters that the documentation promises', () => {
   ]
 
   for (const [nodes, voters, settings] of cases) {
-    equal(`${settle(describe(nodes), { ...defaults, ...settings }).at(-1)?.voters}`, voters, `${nodes}`)
+    equal(`${settle(toSituation(nodes), { ...defaults, ...settings }).at(-1)?.voters}`, voters, `${nodes}`)
   }
 })
 

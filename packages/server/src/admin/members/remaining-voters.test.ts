@@ -11,7 +11,7 @@ const reports = {
 } as const
 
 // Node 1 is about to stop. All nodes but node 2 are ready.
-for (const [policy, nodeids, next, second, away] of [
+for (const [policy, nodeids, next, secondState, away] of [
   ['majority', [1, 2, 3], null, 'ready', undefined],
   ['majority', [1, 2, 3], null, 'drained', undefined],
   ['majority', [1, 2, 3], null, 'silent', [2]],
@@ -26,8 +26,8 @@ for (const [policy, nodeids, next, second, away] of [
   ['votequorum', [1, 2], null, 'ready', undefined],
   ['votequorum', [1, 2], null, 'behind', [2]],
 ] as const) {
-  test(`${policy} of ${nodeids}${next ? ` and ${next}` : ''} with node 2 ${second} ${away ? 'needs' : 'can spare'} node 1`, () => {
-    const nodes = [1, 2, 3, 4, 5].map((node) => ({ node, ...reports[node === 2 ? second : 'ready'] }))
+  test(`${policy} of ${nodeids}${next ? ` and ${next}` : ''} with node 2 ${secondState} ${away ? 'needs' : 'can spare'} node 1`, () => {
+    const nodes = [1, 2, 3, 4, 5].map((node) => ({ node, ...reports[node === 2 ? secondState : 'ready'] }))
     equal(findDependence({ group: 'mail', voters: { policy, nodeids, next }, nodes }, 1)?.away, away)
   })
 }

@@ -1,4 +1,4 @@
-// The metrics of a group, through failures.
+// Tests a group's metrics while nodes and networks fail.
 
 import { defineMachine, MemoryNetwork, QuorateError } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
@@ -15,41 +15,43 @@ import { addGauges } from '../../service/metrics.ts'
 const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
 const service = defineService({ machine })
 
-/** Returns the sum of the series that begin like this. */
-async function read({ app }: Pick<OpenNode<typeof machine>, 'app'>, series: string): Promise<number> {
+/** Returns the sum of all series with the given prefix. */
+async function sumSeries({ app }: Pick<OpenNode<typeof machine>, 'app'>, series: string): Promise<number> {
   const lines = (await app.inject('/metrics')).body.split('\n')
   return lines
     .filter((line) => line.startsWith(`quorate_${series}`))
     .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
 }
 
-test('a service that restarts changes the present voters and begins epochs, but only a partition changes the ring', async () => {
+test('a service restart changes the voter and epoch metrics, but only a partition changes the ring', async () => {
   await using group = await DevGroup.open(service, { log: null })
   const first = group.node(1)
-  const rings = await read(first, 'ring_changes_total')
-  const epochs = await read(first, 'epochs_total')
+  const rings = await sumSeries(first, 'ring_changes_total')
+  const epochs = await sumSeries(first, 'epochs_total')
+
   await group.crash(3)
-  await waitUntil(async () => (await read(first, 'voters_present')) === 2)
-  equal([await read(first, 'voters '), await read(first, 'voters_present')], [3, 2])
+  await waitUntil(async () => (await sumSeries(first, 'voters_present')) === 2)
+  equal([await sumSeries(first, 'voters '), await sumSeries(first, 'voters_present')], [3, 2])
+
   await group.restart(3)
   await group.node(3).replica.ready()
-  is(await read(first, 'voters_present'), 3)
-  ok((await read(first, 'epochs_total')) > epochs)
-  is(await read(first, 'ring_changes_total'), rings)
+  is(await sumSeries(first, 'voters_present'), 3)
+  ok((await sumSeries(first, 'epochs_total')) > epochs)
+  is(await sumSeries(first, 'ring_changes_total'), rings)
 
-  await waitUntil(async () => (await read(group.node(3), 'transfers_total')) > 0)
-  is(await read(group.node(3), 'transfers_total'), 1)
-  ok((await read(group.node(3), 'transfer_bytes_total')) > 0)
+  await waitUntil(async () => (await sumSeries(group.node(3), 'transfers_total')) > 0)
+  is(await sumSeries(group.node(3), 'transfers_total'), 1)
+  ok((await sumSeries(group.node(3), 'transfer_bytes_total')) > 0)
 
   group.network.partition([[1, 2], [3]])
-  await waitUntil(async () => (await read(first, 'ring_changes_total')) > rings)
-  is(await read(first, 'ring_changes_total'), rings + 1)
+  await waitUntil(async () => (await sumSeries(first, 'ring_changes_total')) > rings)
+  is(await sumSeries(first, 'ring_changes_total'), rings + 1)
 })
 
-test('the ring in which a node starts is no change, but the next one is', async () => {
+test("a node's first ring does not count as a change, but the next ring does", async () => {
   await using group = await DevGroup.open(service, { log: null })
 
-  const readRings = () => Promise.all(group.nodes.map((node) => read(node, 'ring_changes_total')))
+  const readRings = () => Promise.all(group.nodes.map((node) => sumSeries(node, 'ring_changes_total')))
   equal(await readRings(), [0, 0, 0])
 
   group.network.partition([[1, 2], [3]])
@@ -57,7 +59,7 @@ test('the ring in which a node starts is no change, but the next one is', async 
   equal(await readRings(), [1, 1, 1])
 })
 
-test('problems are counted by their code, without their subjects, until they end', async () => {
+test('problems are counted by code, without their subjects, until they are resolved', async () => {
   await using group = await DevGroup.open(service, { log: null })
   const node = group.node(1)
   let names = ['secret-1', 'secret-2']
@@ -66,35 +68,35 @@ test('problems are counted by their code, without their subjects, until they end
     names.map((name) => ({ code: 'sold-out', message: name, hint: name, subject: { kind: 'keys', name } })),
   )
   const series = 'problems{code="sold-out",critical="false",node=""}'
-  await waitUntil(async () => (await read(node, series)) > 0)
+  await waitUntil(async () => (await sumSeries(node, series)) > 0)
 
-  is(await read(node, series), 2)
+  is(await sumSeries(node, series), 2)
   is((await node.app.inject('/metrics')).body.includes('secret'), false)
 
   names = []
-  await waitUntil(async () => (await read(node, series)) === 0)
+  await waitUntil(async () => (await sumSeries(node, series)) === 0)
 })
 
-test('the syncs of a storage are measured', async () => {
+test('disk syncs are measured', async () => {
   const storage = await openStorage({ path: temporaryFolder('metrics') })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const node = await openNode(service, { group: 'idle', transport, voters: [1], storage, log: null })
 
   try {
-    await waitUntil(async () => (await read(node, 'disk_sync_duration_seconds_count')) > 0)
-    ok((await read(node, 'disk_sync_duration_seconds_sum')) > 0)
+    await waitUntil(async () => (await sumSeries(node, 'disk_sync_duration_seconds_count')) > 0)
+    ok((await sumSeries(node, 'disk_sync_duration_seconds_sum')) > 0)
   } finally {
     await node.close()
   }
 })
 
-test('a gauge has no value while the state has another version, and the others keep theirs', async () => {
+test("a gauge that cannot read the state's version is omitted, and other gauges keep their values", async () => {
   const registry = new Registry()
-  const refuse = (): never => {
+  const throwTooNew = (): never => {
     throw new QuorateError('VersionTooNew', 'The group runs an older version')
   }
 
-  addGauges(registry, 'test_', { size: ['Size', refuse], other: ['Other', () => 1] })
+  addGauges(registry, 'test_', { size: ['Size', throwTooNew], other: ['Other', () => 1] })
 
   equal((await registry.metrics()).match(/^test_.*/gm), ['test_other 1'])
 })

@@ -4,7 +4,7 @@ import { equal, is } from 'uvu/assert'
 import { counter, patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, defineService } from '../../index.ts'
 
-test('queries and watches read the settings, and a change wakes only the watches that did', async () => {
+test('queries and watches can read settings, and a change wakes only the watches that read them', async () => {
   let valueReads = 0
   const service = defineService({
     machine: counter,

@@ -1,4 +1,5 @@
-// The problem `archived`. test/operations/forced-and-lost.long.test.ts follows its hint on real daemons.
+// Tests the `archived` problem. test/operations/forced-and-lost.long.test.ts follows its hint on real
+// daemons.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -37,7 +38,7 @@ for (const policy of ['majority', 'votequorum'] as const) {
 
       const node = await openNode(defineService({ machine }), options)
       const isArchived = (): boolean =>
-        node.service.status.problems.some((each) => each.code === 'archived' && each.node === 2)
+        node.service.status.problems.some((problem) => problem.code === 'archived' && problem.node === 2)
       return { replica: node.replica, isArchived, [Symbol.asyncDispose]: node.close }
     }
 
@@ -47,6 +48,7 @@ for (const policy of ['majority', 'votequorum'] as const) {
       await second.replica.submit.add()
     }
     await waitUntil(() => first.replica.status.members.length === 1)
+
     const { generation } = first.replica.status
     first.replica.admin.force({ missing: [2], ...(policy === 'majority' && { voters: [1] }) })
     await waitUntil(() => first.replica.status.generation !== generation)

@@ -8,7 +8,7 @@ import { countCrashes } from './crashes.ts'
 const start = (folder: string): string[] =>
   [...countCrashes(folder, false).findProblems()].map(({ message }) => `${/\d+/.exec(message)}`)
 
-test('the second crash is a problem, until a clean stop', () => {
+test('a problem is reported from the second crash until the next clean stop', () => {
   const folder = temporaryFolder('crashes')
 
   equal([start(folder), start(folder), start(folder), start(folder)], [[], [], ['2'], ['3']])
@@ -17,9 +17,8 @@ test('the second crash is a problem, until a clean stop', () => {
   equal([start(folder), start(folder)], [[], []])
 })
 
-test('old crashes and a damaged file count for nothing', () => {
+test('old crashes and a damaged file are ignored', () => {
   const folder = temporaryFolder('crashes')
-
   writeFileSync(join(folder, 'crashes'), `${Date.now() - 3_601_000} \0x`)
 
   equal(start(folder), [])

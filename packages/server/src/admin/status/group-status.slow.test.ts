@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { openCounters } from '../../counter.test-support.ts'
 
-test('a node that joins the majority lists the problems of the group immediately', async () => {
+test("a node that rejoins the majority immediately lists the group's problems", async () => {
   await using group = await openCounters()
   const { app, replica, service } = group.node(3)
   const lost = replica.once('no-quorum')
@@ -11,6 +11,7 @@ test('a node that joins the majority lists the problems of the group immediately
   await lost
   service.addProblems(() => (service.state.value > 0 ? [{ code: 'used', message: '', hint: '' }] : []))
   await group.node(1).replica.submit.add(1)
+
   const joined = replica.once('quorum')
   group.network.heal()
   await joined

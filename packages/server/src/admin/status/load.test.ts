@@ -1,4 +1,4 @@
-// Commands per second, and their latencies.
+// Tests the sampling of command rates and latencies.
 
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -17,7 +17,7 @@ test('a sample counts the commands since the previous sample, and is 0 if the re
   is(load.samples.length, 600)
 })
 
-test('latencies include commands that fail, and are shown for some seconds', async () => {
+test('latencies include failed commands, and remain visible for a few seconds', async () => {
   const load = new Load(0)
 
   is(await load.time(async () => 2), 2)
@@ -31,11 +31,11 @@ test('latencies include commands that fail, and are shown for some seconds', asy
 
   for (let count = 0; count < 10; count++) load.sample(0)
   is(load.latencyMs, null)
+
   is(
     await load.time(() => Promise.reject(new Error('rejected'))).catch(({ message }: Error) => message),
     'rejected',
   )
-
   load.sample(0)
   ok(load.latencyMs !== null)
 })

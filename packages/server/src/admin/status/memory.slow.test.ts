@@ -21,7 +21,7 @@ const machine = defineMachine({
   },
 })
 
-test('a problem precedes the rejections, and a higher limit ends them', async () => {
+test('a problem is reported before commands are rejected, and raising the limit stops the rejections', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const bounds = { limits: { stateBytesMax: 100_000 } }
   const { replica, service, close } = await openNode(defineService({ machine }), {
@@ -39,7 +39,6 @@ test('a problem precedes the rejections, and a higher limit ends them', async ()
 
   try {
     await replica.submit.add(70_000)
-
     await expectMetric('quorate_state_bytes 70')
     await expectMetric('code="memory-nearly-full"')
 
@@ -65,7 +64,7 @@ test('a problem precedes the rejections, and a higher limit ends them', async ()
   }
 })
 
-test('clients that fill the room for idempotency keys are reported, and block no operator without prefixes', async () => {
+test('a full idempotency key quota is reported, and does not block an unrestricted operator', async () => {
   const names = () => ({ things: 'a' })
   const definition = defineService({
     machine,
@@ -77,6 +76,7 @@ test('clients that fill the room for idempotency keys are reported, and block no
   await group.createToken('ann', { role: 'client', token: 'ann' })
   await group.createToken('team', { role: 'operator', token: 'team', prefixes: { things: ['a'] } })
   await group.createToken('admin', { role: 'operator', token: 'admin' })
+
   const { app, replica, service } = group.node(1)
   let keys = 0
   const echo = async (token: string, length = 1): Promise<number> => {
@@ -91,13 +91,14 @@ test('clients that fill the room for idempotency keys are reported, and block no
 
   const untilReported = (code: string) =>
     waitUntil(async () => (await service.metrics.metrics()).includes(code))
+
   replica.admin.tune({ limits: { stateBytesMax: 20e6 } })
   is(await echo('ann', 4_600_000), 200)
-
   await untilReported('idempotency-nearly-full')
-  is(await echo('team', 400_000), 200)
 
+  is(await echo('team', 400_000), 200)
   await untilReported('idempotency-full')
+
   equal([await echo('ann'), await echo('team'), await echo('admin')], [429, 429, 200])
 
   replica.admin.tune({ limits: { stateBytesMax: 50e6 } })

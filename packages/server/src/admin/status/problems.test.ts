@@ -1,4 +1,4 @@
-// The problems of services, and the timeline that records them.
+// Tests the problems that services report, and the timeline that records them.
 
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
@@ -15,11 +15,12 @@ const failing = (name: string): FoundProblem => ({
   subject: { kind: 'jobs', name },
 })
 
-function watch(...finders: readonly FindProblems[]) {
+function trackProblems(...finders: readonly FindProblems[]) {
   const timeline = new Timeline(null)
   timeline.close()
   const problems = new Problems(timeline)
   for (const find of finders) problems.add(find, {})
+
   const check = (primary = true): string[] => {
     problems.check({ primary, self: { nodeid: 1 } } as ReplicaStatus)
     problems.recordChanges({ problems: problems.listForGroup(null) })
@@ -29,9 +30,9 @@ function watch(...finders: readonly FindProblems[]) {
   return { problems, check, events: () => timeline.since(0).map(({ message }) => message) }
 }
 
-test('a problem that lasts is recorded once at its start, and once at its end', () => {
+test('a lasting problem is recorded once when it starts, and once when it is resolved', () => {
   let names = ['a', 'brief']
-  const { check, events } = watch(() => names.map(failing))
+  const { check, events } = trackProblems(() => names.map(failing))
 
   check()
   names = ['a']
@@ -44,7 +45,7 @@ test('a problem that lasts is recorded once at its start, and once at its end', 
 })
 
 test('an identity with prefixes sees only the problems of its own names', () => {
-  const { problems, check } = watch(() => [
+  const { problems, check } = trackProblems(() => [
     failing('shop/a'),
     failing('bank/a'),
     ...checkQuota('store', 'It', 9, 10, ''),
@@ -52,18 +53,18 @@ test('an identity with prefixes sees only the problems of its own names', () => 
 
   is(check().length, 3)
 
-  const see = (prefixes: Record<string, string[]>) =>
+  const listVisible = (prefixes: Record<string, string[]>) =>
     problems.listForGroup(prefixes).map(({ message }) => message)
-  equal([see({ jobs: ['shop/'] }), see({ keys: ['shop/'] })], [['shop/a fails'], []])
+  equal([listVisible({ jobs: ['shop/'] }), listVisible({ keys: ['shop/'] })], [['shop/a fails'], []])
 })
 
 test('many problems are counted, and a check that throws hides no others', () => {
   const fail = (error: Error) => (): never => {
     throw error
   }
-  const many = () => Array.from({ length: 25 }, (_, place) => failing(`${place}`))
+  const many = () => Array.from({ length: 25 }, (_, index) => failing(`${index}`))
 
-  const found = watch(
+  const found = trackProblems(
     fail(new Error('a bug')),
     fail(new QuorateError('Rejected', 'Other version')),
     many,
@@ -73,10 +74,10 @@ test('many problems are counted, and a check that throws hides no others', () =>
   match(`${found[0]} ${found.at(-1)}`, /a bug 15 more problems/)
 })
 
-test('a flood of one kind of events is bounded, and pushes out no other kind', () => {
+test('a flood of one event kind is bounded, and evicts no other kind', () => {
   const timeline = new Timeline(null)
-
   timeline.close()
+
   timeline.record({ kind: 'ring', level: 'info', message: 'first' })
   for (let count = 0; count < 10_000; count++) {
     timeline.record({ kind: 'run', level: 'warn', message: 'x'.repeat(5_000) })
@@ -89,8 +90,10 @@ test('a flood of one kind of events is bounded, and pushes out no other kind', (
 test('only the last credential of an identity is reported, shortly before it expires', () => {
   const dayMs = 86_400_000
 
-  const count = (...lifetimes: readonly (readonly [ageDays: number, leftDays: number | null])[]): number => {
-    const credentials = lifetimes.map(([age, left]) => ({
+  const countExpiring = (
+    ...validities: readonly (readonly [ageDays: number, leftDays: number | null])[]
+  ): number => {
+    const credentials = validities.map(([age, left]) => ({
       id: '',
       kind: 'token' as const,
       createdBy: '',
@@ -100,15 +103,23 @@ test('only the last credential of an identity is reported, shortly before it exp
     return findExpiring({ name: 'shop', role: 'client', prefixes: null, credentials }).length
   }
 
-  equal([count([80, 10]), count([6, 1])], [1, 1])
-  equal([count([70, 20]), count([1, 6]), count([0.9, 0.01]), count([90, -1]), count()], [0, 0, 0, 0, 0])
-  equal([count([80, 10], [1, 89]), count([1, null], [80, 10])], [0, 0])
+  equal([countExpiring([80, 10]), countExpiring([6, 1])], [1, 1])
+  equal(
+    [
+      countExpiring([70, 20]),
+      countExpiring([1, 6]),
+      countExpiring([0.9, 0.01]),
+      countExpiring([90, -1]),
+      countExpiring(),
+    ],
+    [0, 0, 0, 0, 0],
+  )
+  equal([countExpiring([80, 10], [1, 89]), countExpiring([1, null], [80, 10])], [0, 0])
 })
 
-test('a check costs little, however many problems there are', () => {
+test('a check is cheap, no matter how many problems there are', () => {
   let count = 0
-
-  const { check } = watch(function* () {
+  const { check } = trackProblems(function* () {
     while (count < 20_000) yield failing(`${count++}`)
   })
 
@@ -116,8 +127,11 @@ test('a check costs little, however many problems there are', () => {
   is(count, 110)
 })
 
-test('a problem without a fix does not end the node', () => {
-  match(`${watch(() => [{ code: 'odd', message: 'It is odd' } as FoundProblem]).check()}`, /check .* failed/)
+test('a problem without a hint does not crash the node', () => {
+  match(
+    `${trackProblems(() => [{ code: 'odd', message: 'It is odd' } as FoundProblem]).check()}`,
+    /check .* failed/,
+  )
 })
 
 test.run()

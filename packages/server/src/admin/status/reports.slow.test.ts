@@ -27,46 +27,49 @@ async function join(network: MemoryNetwork, nodeid: number, name = `host ${nodei
   return reports
 }
 
-/** Returns what node 1 knows. The voters are nodes 1 and 2. */
-const known = ({ reports }: Context) => reports.refreshNodes(1, [1, 2])
+/** Returns the nodes that node 1 knows about. The voters are nodes 1 and 2. */
+const knownNodes = ({ reports }: Context) => reports.refreshNodes(1, [1, 2])
 
 /** Waits until node 1 knows nodes with these names. */
 async function untilNamed(context: Context, ...names: (string | null)[]): Promise<void> {
-  await waitUntil(() => `${known(context).map(({ name }) => name)}` === `${names}`)
+  await waitUntil(() => `${knownNodes(context).map(({ name }) => name)}` === `${names}`)
 }
 
 /**
  * Waits until node 1 regards node 2 as silent, or as not silent if `isSilent` is false. Meanwhile, `from`
- * sends the report of node 2 again and again.
+ * keeps resending node 2's report.
  */
 async function untilSilent(context: Context, isSilent: boolean, from?: Reports): Promise<void> {
   await waitUntil(() => {
-    if ((known(context)[1]?.state === 'silent') === isSilent) return true
+    if ((knownNodes(context)[1]?.state === 'silent') === isSilent) return true
     from?.send()
     return false
   })
 }
 
 test('a node that has left is still listed if it is a voter', async (context) => {
-  equal(known(context)[1], { node: 2, ...placeholderReport, state: 'silent', heardMs: null })
+  equal(knownNodes(context)[1], { node: 2, ...placeholderReport, state: 'silent', heardMs: null })
 
   const others = [await join(context.network, 2), await join(context.network, 3)]
   await untilNamed(context, 'host 1', 'host 2', 'host 3')
+
   for (const other of others) await other.close()
   await untilNamed(context, 'host 1', 'host 2')
   await untilSilent(context, true)
   equal(context.reports.urls, ['http://node1', 'http://node2'])
 
-  const again = await join(context.network, 2, 'new host')
+  const rejoined = await join(context.network, 2, 'new host')
   await untilNamed(context, 'host 1', 'new host')
-  await again.close()
+  await rejoined.close()
 })
 
 test('a node that hangs counts as silent until its next report', async (context) => {
   const other = await join(context.network, 2)
+
   await untilSilent(context, false, other)
   await untilSilent(context, true)
   await untilSilent(context, false, other)
+
   await other.close()
 })
 
@@ -79,28 +82,29 @@ test('damaged and foreign messages are ignored', async (context) => {
     { reaches: Array.from({ length: 10_000 }, (_, nodeid) => nodeid) },
   ].map((values) => JSON.stringify({ ...report, name: 'wrong', ...values }))
 
-  const wrong = ['', '{', 'null', '{}', '\xff', ...unusable]
+  const badMessages = ['', '{', 'null', '{}', '\xff', ...unusable]
   const stranger = await context.network.node(2).join('demo.status', () => {})
 
-  for (const message of [JSON.stringify(report), ...wrong]) {
+  for (const message of [JSON.stringify(report), ...badMessages]) {
     await waitUntil(() => stranger.send(Buffer.from(message, 'latin1')))
   }
 
   // The report of node 3 arrives after all these messages.
   const last = await join(context.network, 3)
-  await waitUntil(() => known(context)[2]?.name === 'host 3')
+  await waitUntil(() => knownNodes(context)[2]?.name === 'host 3')
 
-  is(known(context)[1]?.name, 'host 2')
+  is(knownNodes(context)[1]?.name, 'host 2')
 
   await last.close()
   await stranger.close()
 })
 
-test('a report that finds no room in the queue is dropped, and a later one arrives', async (context) => {
+test('a report is dropped if the queue is full, and a later report arrives', async (context) => {
   const other = await join(context.network, 2)
 
   for (let count = 0; count < 10; count++) other.send()
   await untilSilent(context, false, other)
+
   context.network.crashNode(2)
   other.send()
   await untilSilent(context, true)
@@ -137,7 +141,7 @@ test('an event from before the join reaches the other nodes', async () => {
   await Promise.all([first.close(), second.close()])
 })
 
-test('a pause of this process does not count as a stall of Corosync', async ({ reports }) => {
+test('a pause of this process does not count as a Corosync stall', async ({ reports }) => {
   await waitUntil(() => !(reports.view === null || reports.quietMs > 0))
   await sleep(100)
   is(reports.quietMs, 0)

@@ -1,4 +1,5 @@
-// Plays the statistics of a daemon. test/deploy/hosts/links.all.test.ts has the real ones.
+// Tests ring health against simulated daemon statistics. test/deploy/hosts/links.all.test.ts uses real
+// daemons.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CorosyncError } from '@quorate/cmap-config'
@@ -35,15 +36,21 @@ class Host {
   }
 
   async wait(seconds: number, changes: Partial<RingCheck> = {}): Promise<void> {
-    const usual = { self: this.#self, nodes, members: [1, 2, 3], isStalled: false, failureDetectionMs: 2_500 }
+    const defaults = {
+      self: this.#self,
+      nodes,
+      members: [1, 2, 3],
+      isStalled: false,
+      failureDetectionMs: 2_500,
+    }
     for (let second = 0; second < seconds; second++) {
       this.#nowMs += 1_000
-      void this.health.check({ ...usual, nowMs: this.#nowMs, ...changes })
+      void this.health.check({ ...defaults, nowMs: this.#nowMs, ...changes })
       await nextTurn()
     }
   }
 
-  /** Returns what the host then says about its ring. */
+  /** Forms `count` rings, and returns the host's diagnosis. */
   async formRings(count: number, pauseSeconds = 5): Promise<string> {
     for (let ring = 0; ring < count; ring++) {
       await this.wait(pauseSeconds - 1)
@@ -62,32 +69,32 @@ class Host {
   }
 }
 
-test('both ends of a broken pair name each other and the same host to stop, and the third host points to them', async () => {
+test('two disconnected hosts name each other and agree on which to stop, and the third points to both', async () => {
   match(await new Host(1).cutOff(3).formRings(4), /no link to node 3\..*stop Corosync on node 3 /)
   match(await new Host(3).cutOff(1).formRings(4), /no link to node 1\..*stop Corosync on node 3 /)
   match(await new Host(2).formRings(4), /Two other hosts.*status" on nodes 1, 3/)
   match(await new Host(1).cutOff(2, 3).formRings(4), /stop Corosync on node 1 /)
 })
 
-test('the advice has a way out if the stop hangs, since Pacemaker needs a stable ring to stop', async () => {
+test('the advice has a fallback if stopping hangs, because Pacemaker needs a stable ring to stop', async () => {
   match(await new Host(1).cutOff(3).formRings(4), /stop corosync".*more than a minute.*disconnect that host/)
 })
 
 test('the ring is stable again when no ring forms for a while, or when a host comes or goes', async () => {
-  for (const cure of [(host: Host) => host.wait(9), (host: Host) => host.cutOff(3).wait(1)]) {
+  for (const stabilize of [(host: Host) => host.wait(9), (host: Host) => host.cutOff(3).wait(1)]) {
     const host = new Host(2)
 
     match(await host.formRings(10), /keeps forming/)
 
-    await cure(host)
+    await stabilize(host)
     is(host.health.instability, null)
   }
 })
 
 test('a daemon that completes no ring does not respond, which is reported until the rings stop', async () => {
   const host = new Host(2)
-
   await host.wait(1)
+
   let respond = (): void => {}
   host.synchronized = new Promise((resolve) => {
     respond = resolve
@@ -103,9 +110,10 @@ test('a daemon that completes no ring does not respond, which is reported until 
   is(host.health.instability, null)
 })
 
-test('neither rare rings nor a quick restart of each host in turn make the ring unstable', async () => {
+test('neither occasional new rings nor a quick rolling restart count as instability', async () => {
   const host = new Host(1)
   is(await host.formRings(10, 20), 'stable')
+
   for (const peer of [2, 3, 2, 3]) {
     is(await host.cutOff(peer).formRings(1, 2), 'stable')
     is(await host.cutOff().formRings(1, 2), 'stable')
@@ -126,10 +134,10 @@ test('a link is a problem if it stays down, unless its host may be dead', async 
   is(await listAfter(60, { members: [1, 2] }), '')
 })
 
-test('nothing is claimed while Corosync is down', async () => {
+test('nothing is reported while Corosync is down', async () => {
   const host = new Host(1).cutOff(3)
-
   await host.formRings(4)
+
   host.isRunning = false
   await host.wait(1)
 

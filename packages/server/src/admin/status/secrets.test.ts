@@ -1,4 +1,4 @@
-// The status and the timeline show an identity nothing that other routes keep from it.
+// The status and the timeline must not reveal anything that other routes hide from an identity.
 
 import { MemoryMap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'
@@ -10,16 +10,18 @@ import { defineService } from '../../service/define-service.ts'
 
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 
-test("settings and problems of a node need an identity without prefixes, and errors an operator's", async () => {
+test('only identities without prefixes see node settings and problems, and only operators see errors', async () => {
   const createMap = () => new MemoryMap({ 'q.http.deadlineMs': 654_321, 'q.http.pollsPerClientMax': 'wrong' })
   await using group = await DevGroup.open(defineService({ machine, prefixKinds: ['keys'] }), {
     log: null,
     optionsOf: () => ({ map: createMap() }),
     prefix: 'q.',
   })
+
   const operator = await group.createToken('ann', { role: 'operator' })
   const reader = await group.createToken('bob', { role: 'reader' })
   const restricted = await group.createToken('eve', { role: 'reader', prefixes: { keys: ['a'] } })
+
   const { app, service } = group.node(1)
   const get = async (url: string, token: string): Promise<string> =>
     (await app.inject({ url, headers: { authorization: `Bearer ${token}` } })).payload

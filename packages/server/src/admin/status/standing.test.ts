@@ -23,7 +23,7 @@ const healthy = {
   slowConsumers: [],
 } as unknown as ReplicaStatus
 
-test('a node reports a rival history, whether it serves or not', () => {
+test('a node reports a conflicting history, whether or not it is primary', () => {
   for (const conflict of [
     { reason: 'siblings', sides: [[1], [2]] },
     { reason: 'strangers', nodeids: [2], data: 'both' },
@@ -35,20 +35,20 @@ test('a node reports a rival history, whether it serves or not', () => {
 })
 
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
-  const codeOf = (changes: object): string =>
+  const firstCode = (changes: object): string =>
     [...findNodeProblems({ ...healthy, ...changes })][0]?.code ?? 'ok'
 
-  is(codeOf({}), 'ok')
-  is(codeOf({ stored: null }), 'ok')
-  is(codeOf({ stored: { waitingMs: 5000 } }), 'ok')
-  is(codeOf({ stored: { waitingMs: 5001 } }), 'slow-disk')
-  is(codeOf({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
-  is(codeOf({ divergences: 1 }), 'diverged')
-  is(codeOf({ hasWrongClock: true }), 'wrong-clock')
-  is(codeOf({ hasDisputedClock: true }), 'clocks-disagree')
-  is(codeOf({ divergences: 1, primary: false }), 'no-quorum')
+  is(firstCode({}), 'ok')
+  is(firstCode({ stored: null }), 'ok')
+  is(firstCode({ stored: { waitingMs: 5000 } }), 'ok')
+  is(firstCode({ stored: { waitingMs: 5001 } }), 'slow-disk')
+  is(firstCode({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
+  is(firstCode({ divergences: 1 }), 'diverged')
+  is(firstCode({ hasWrongClock: true }), 'wrong-clock')
+  is(firstCode({ hasDisputedClock: true }), 'clocks-disagree')
+  is(firstCode({ divergences: 1, primary: false }), 'no-quorum')
   is(
-    codeOf({ stored: { waitingMs: 5001 }, ended: new QuorateError('StorageFailed', 'Disk full') }),
+    firstCode({ stored: { waitingMs: 5001 }, ended: new QuorateError('StorageFailed', 'Disk full') }),
     'StorageFailed',
   )
 })
@@ -67,7 +67,7 @@ test('a process is slow if most of its checks are late, and its disk is then not
   equal(codesAfter([900, 300, 1, 4000, 700, 900], 600), ['slow-process'])
 })
 
-const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => ({
+const createReport = (node: number, changes: Partial<NodeReport> = {}): NodeReport => ({
   node,
   ...placeholderReport,
   state: 'ready',
@@ -77,7 +77,7 @@ const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => 
   urls: [],
   ...changes,
 })
-const trouble = {
+const divergence = {
   code: 'diverged',
   message: 'It differs',
   hint: 'Look for a bug',
@@ -86,8 +86,8 @@ const trouble = {
 }
 
 /** Returns the standing of a group of three, as node 1 sees it. */
-function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0, ring: object = {}) {
-  const nodes = [1, 2, 3].map((node, place) => nodeOf(node, changes[place]))
+function summarizeGroup(changes: readonly Partial<NodeReport>[], quietMs: number = 0, ring: object = {}) {
+  const nodes = [1, 2, 3].map((node, index) => createReport(node, changes[index]))
   const timing = {
     appliedBefore: 90,
     quietMs,
@@ -100,54 +100,57 @@ function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0
   return summarize(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
 }
 
-test('a problem that is not critical is counted, and hides no critical one', () => {
-  const minor = { problems: [{ ...trouble, isCritical: false }] }
+test('a non-critical problem is counted, and does not hide a critical problem', () => {
+  const minor = { problems: [{ ...divergence, isCritical: false }] }
 
-  equal(standingOf([{}, minor]), {
+  equal(summarizeGroup([{}, minor]), {
     ok: true,
     code: 'ok',
     message: 'All nodes are ready, but 1 problem needs attention',
   })
-  is(standingOf([{}, minor, { applied: 89 }]).code, 'lagging')
+  is(summarizeGroup([{}, minor, { applied: 89 }]).code, 'lagging')
 })
 
 test('while Corosync delivers nothing, no node is blamed', () => {
-  const { code, message } = standingOf([{}, { state: 'silent' }, { state: 'silent' }], 4_000)
+  const { code, message } = summarizeGroup([{}, { state: 'silent' }, { state: 'silent' }], 4_000)
   is(code, 'ring-stalled')
   match(message, /nothing for 4 s.* up to 8 s/)
 })
 
-test('a stall names the members of the ring to which no link is up', () => {
-  match(standingOf([], 4_000, { unreachable: [2, 3] }).message, /no link to node 2\. /)
+test('a stall names the unreachable ring members', () => {
+  match(summarizeGroup([], 4_000, { unreachable: [2, 3] }).message, /no link to node 2\. /)
 })
 
-test('rings that keep forming come before the lost majority that they cause', () => {
-  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...trouble, code: 'no-quorum' }] }
-
+test('an unstable ring takes precedence over the lost majority that it causes', () => {
+  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...divergence, code: 'no-quorum' }] }
   const instability = { code: 'ring-unstable', message: '', hint: '' }
 
-  is(standingOf([alone], 4_000, { instability }).code, 'ring-unstable')
+  is(summarizeGroup([alone], 4_000, { instability }).code, 'ring-unstable')
 })
 
-test('a drained node is no problem, unless no other is left to work', () => {
+test('a drained node is not a problem, unless all nodes are drained', () => {
   const drained = { drain: { until: 'resume' as const, effects: [], isLeading: false } }
 
-  equal(standingOf([{}, drained]), {
+  equal(summarizeGroup([{}, drained]), {
     ok: true,
     code: 'ok',
     message: 'All nodes are ready. No new work goes to node 2',
   })
-  is(standingOf([drained, drained, drained]).code, 'drained')
+  is(summarizeGroup([drained, drained, drained]).code, 'drained')
 })
 
 test('a group reports its worst problem, and where it is', () => {
-  equal(standingOf([]), { ok: true, code: 'ok', message: 'All nodes are ready' })
+  equal(summarizeGroup([]), { ok: true, code: 'ok', message: 'All nodes are ready' })
 
   const lags = { applied: 89 }
-  const differs = { problems: [trouble] }
-  const joins: Partial<NodeReport> = { state: 'catching-up', problems: [{ ...trouble, code: 'catching-up' }] }
+  const differs = { problems: [divergence] }
+  const joins: Partial<NodeReport> = {
+    state: 'catching-up',
+    problems: [{ ...divergence, code: 'catching-up' }],
+  }
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
-  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...trouble, code: 'no-quorum' }] }
+  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...divergence, code: 'no-quorum' }] }
+
   const problems: Partial<NodeReport>[] = []
   for (const [problem, code] of [
     [lags, 'lagging'],
@@ -157,20 +160,20 @@ test('a group reports its worst problem, and where it is', () => {
   ] as const) {
     // Each problem is worse than the previous one.
     problems.unshift(problem)
-    is(standingOf([{}, problem, problems[1] ?? {}]).code, code)
+    is(summarizeGroup([{}, problem, problems[1] ?? {}]).code, code)
   }
 
-  is(standingOf([alone, silent]).code, 'no-quorum')
-  equal(standingOf([{}, differs]).message, 'Node 2: It differs. Look for a bug')
+  is(summarizeGroup([alone, silent]).code, 'no-quorum')
+  equal(summarizeGroup([{}, differs]).message, 'Node 2: It differs. Look for a bug')
 })
 
 test('the fix for a silent voter depends on whether Corosync runs on its node', () => {
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
 
-  match(standingOf([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
-  match(standingOf([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)
-  match(standingOf([{}, {}, { ...silent, heardMs: null }]).message, /^Node 3 has not reported yet/)
-  equal(standingOf([{}, {}, { ...silent, role: 'learner' }]), {
+  match(summarizeGroup([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
+  match(summarizeGroup([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)
+  match(summarizeGroup([{}, {}, { ...silent, heardMs: null }]).message, /^Node 3 has not reported yet/)
+  equal(summarizeGroup([{}, {}, { ...silent, role: 'learner' }]), {
     ok: true,
     code: 'ok',
     message: 'All voters are ready',
@@ -178,14 +181,14 @@ test('the fix for a silent voter depends on whether Corosync runs on its node', 
 })
 
 test('a missing direct connection is a problem only if it lasts, and the node is not silent', () => {
-  const blocked = new DirectChannelMonitor()
-  const nodes = [nodeOf(1), nodeOf(2), nodeOf(3, { state: 'silent' })]
+  const monitor = new DirectChannelMonitor()
+  const nodes = [createReport(1), createReport(2), createReport(3, { state: 'silent' })]
 
   const check = (times: number, nodeids: number[]): string => {
     for (let i = 0; i < times; i++) {
-      blocked.sample({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
+      monitor.sample({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
     }
-    return blocked.problems.map(({ message }) => message).join()
+    return monitor.problems.map(({ message }) => message).join()
   }
 
   is(check(15, [2, 3]), '')

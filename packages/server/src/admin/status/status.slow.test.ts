@@ -1,4 +1,4 @@
-// The status that each node shows, while nodes, daemons and networks fail.
+// Tests the status that each node shows while nodes, daemons and networks fail.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeReport, Problem, Sample, Status } from '@quorate/client'
@@ -24,10 +24,10 @@ test.after.each(({ group }) => group.close())
 
 type Node = Pick<OpenNode<typeof counter>, 'app'>
 
-const statusOf = async ({ app }: Node): Promise<Status> =>
+const fetchStatus = async ({ app }: Node): Promise<Status> =>
   (await app.inject('/queries/admin/status')).json().result
 
-const isFine = ({ standing }: Status): boolean => standing.ok
+const isHealthy = ({ standing }: Status): boolean => standing.ok
 const hasStates =
   (...states: string[]) =>
   ({ nodes }: Status): boolean =>
@@ -39,7 +39,7 @@ const hasProblem =
 
 test('each node describes all nodes', async ({ group }) => {
   for (const { app, service } of group.nodes) {
-    const status = await waitForValue(() => statusOf({ app }), isFine)
+    const status = await waitForValue(() => fetchStatus({ app }), isHealthy)
 
     equal([status.node, status.group, status.services], [service.nodeid, 'dev', ['counter']])
     equal([status.quorum, status.voters.nodeids, status.ring?.nodeids], [true, [1, 2, 3], [1, 2, 3]])
@@ -49,14 +49,14 @@ test('each node describes all nodes', async ({ group }) => {
   }
 })
 
-test('both sides of a partition say what is wrong, until the network is back', async ({ group }) => {
+test('both sides of a partition report what is wrong until it heals', async ({ group }) => {
   group.network.partition([[1, 2], [3]])
-  const majority = await waitForValue(() => statusOf(group.node(1)), hasStates('ready', 'ready', 'silent'))
+  const majority = await waitForValue(() => fetchStatus(group.node(1)), hasStates('ready', 'ready', 'silent'))
   equal([majority.quorum, majority.standing.code], [true, 'silent'])
   match(majority.standing.message, /^Node 3 has not reported for \d+ s\. Start the node/)
 
   const minority = await waitForValue(
-    () => statusOf(group.node(3)),
+    () => fetchStatus(group.node(3)),
     hasStates('silent', 'silent', 'no-quorum'),
   )
   equal([minority.quorum, minority.standing.ok], [false, false])
@@ -64,31 +64,31 @@ test('both sides of a partition say what is wrong, until the network is back', a
   equal(minority.ring?.nodeids, [3])
 
   group.network.heal()
-  for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
+  for (const node of group.nodes) await waitForValue(() => fetchStatus(node), isHealthy)
 })
 
 test('a node is reported as silent while its service is down', async ({ group }) => {
   await group.crash(3)
-  const { standing } = await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
+  const { standing } = await waitForValue(() => fetchStatus(group.node(1)), hasProblem('silent'))
 
   match(standing.message, 'Corosync runs there, so start or restart the service')
 
   await group.restart(3)
-  await waitForValue(() => statusOf(group.node(1)), isFine)
+  await waitForValue(() => fetchStatus(group.node(1)), isHealthy)
 })
 
 test('a node whose daemon has died says so, and reports again when the daemon is back', async ({ group }) => {
   group.network.crashNode(3)
   const { standing, ring } = await waitForValue(
-    () => statusOf(group.node(3)),
+    () => fetchStatus(group.node(3)),
     ({ quorum }) => !quorum,
   )
 
   equal([standing.code, ring], ['corosync-down', null])
 
-  await waitForValue(() => statusOf(group.node(1)), hasProblem('silent'))
+  await waitForValue(() => fetchStatus(group.node(1)), hasProblem('silent'))
   group.network.restartNode(3)
-  for (const node of group.nodes) await waitForValue(() => statusOf(node), isFine)
+  for (const node of group.nodes) await waitForValue(() => fetchStatus(node), isHealthy)
 })
 
 test('the load of each second is kept, and the status shows the load of the last second', async ({
@@ -99,14 +99,15 @@ test('the load of each second is kept, and the status shows the load of the last
   const submitting = (async () => {
     while (!isOver) await app.inject({ method: 'POST', url: '/value', payload: { by: 0 } })
   })()
+
   const isBusy = ({ commitsPerSecond }: NodeReport): boolean => commitsPerSecond > 0
   const { nodes } = await waitForValue(
-    () => statusOf({ app }),
+    () => fetchStatus({ app }),
     (status) => status.nodes.every(isBusy),
   )
-
   isOver = true
   await submitting
+
   const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }
   ok(p50 > 0 && p99 >= p50)
   is(nodes[1]?.latencyMs, null)
@@ -115,11 +116,12 @@ test('the load of each second is kept, and the status shows the load of the last
   ok(samples.some((sample) => sample.p50 === p50 && sample.commitsPerSecond > 0))
 })
 
-test('a stream sends the status at once, and then each second, even without a majority', async ({
+test('a stream sends the status immediately and then every second, even without a majority', async ({
   group,
 }) => {
   group.network.partition([[1], [2], [3]])
   const { body } = await fetch(`${group.url(1)}/watches/admin/status`)
+
   const times: number[] = []
   for await (const text of (body as ReadableStream<Uint8Array>).pipeThrough(new TextDecoderStream())) {
     const [, data = ''] = /^event: item\ndata: (.*)\n\n$/.exec(text) ?? []
@@ -147,7 +149,7 @@ test('the other nodes name a node with a slow disk, until it is fast again', asy
   const first = context.group.node(1)
   const writeAndFind = async (): Promise<Problem | undefined> => {
     await Promise.all([first.replica.submit.add(1), sleep(100)])
-    return (await statusOf(first)).problems.find(({ code }) => code === 'slow-disk')
+    return (await fetchStatus(first)).problems.find(({ code }) => code === 'slow-disk')
   }
 
   is((await waitUntil(writeAndFind)).node, 3)

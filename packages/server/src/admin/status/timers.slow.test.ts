@@ -38,11 +38,11 @@ test('late and postponed timers are problems until the hints are followed', asyn
 
     for (let count = 0; count < 6; count++) await submit.remind()
     await untilReported('timers-postponed')
-
     equal(replica.status.timers, { lateMs: 0, postponed: 2 })
 
     await submit.lag()
     await untilReported('timers-late timers-postponed')
+
     await submit.cancel()
     replica.perform({ send() {} })
     await waitUntil(() => replica.state.sent === 6)
@@ -52,7 +52,7 @@ test('late and postponed timers are problems until the hints are followed', asyn
   }
 })
 
-test('timers that are late only briefly are no problem', () => {
+test('timers that are only briefly late are not a problem', () => {
   const status = { nowMs: 0, timers: { lateMs: 0, postponed: 0 } }
   const check = createTimerCheck({ status })
 

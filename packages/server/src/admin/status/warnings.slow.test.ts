@@ -1,4 +1,4 @@
-// The lasting warnings of replicas, as problems and metrics of their nodes.
+// Tests that a replica's lasting warnings appear in its node's problems and metrics.
 
 import type { Status } from '@quorate/client'
 import { defineMachine, type Machine } from '@quorate/core'
@@ -9,21 +9,21 @@ import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, type DevOptions } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
 
-let outside = 0
+let externalCount = 0
 let isFixed = false
 
 function fail(): never {
   throw new Error('secret')
 }
 
-const first = defineMachine({
+const v1 = defineMachine({
   name: 'buggy',
   version: 1,
   initial: () => ({ value: 0 }),
   timers: { fail },
   reducers: {
     differ(state) {
-      state.value = isFixed ? 0 : ++outside
+      state.value = isFixed ? 0 : ++externalCount
     },
     schedule(_, __: undefined, ctx) {
       ctx.schedule('fail', { afterMs: 0 }, 'fail')
@@ -31,37 +31,39 @@ const first = defineMachine({
   },
 })
 
-type Group = DevGroup<typeof first>
+type Group = DevGroup<typeof v1>
 
 const routes = (): void => {}
 
 const open = (options: DevOptions = {}): Promise<Group> =>
-  DevGroup.open(defineService({ machine: first, routes }), { log: null, limits: patientLimits, ...options })
+  DevGroup.open(defineService({ machine: v1, routes }), { log: null, limits: patientLimits, ...options })
 
 /** Waits until node 3 lists a problem, or no longer lists it. */
 async function untilProblem(group: Group, code: string, isListed = true): Promise<Status> {
   return waitUntil(async () => {
     const status: Status = (await group.node(3).app.inject('/queries/admin/status')).json().result
-    return status.problems.some((each) => each.code === code) === isListed && status
+    return status.problems.some((problem) => problem.code === code) === isListed && status
   }, code)
 }
 
-async function restart(group: Group, nodeid: number, machine: Machine = first): Promise<void> {
+async function restart(group: Group, nodeid: number, machine: Machine = v1): Promise<void> {
   await group.crash(nodeid)
   await group.restart(nodeid, defineService({ machine, routes }))
   await group.node(nodeid).replica.ready()
 }
 
-const second = (migrate: () => object, reducers = {}): Machine =>
-  defineMachine({ name: 'buggy', version: 2, previous: first, initial: () => ({}), migrate, reducers })
+const defineV2 = (migrate: () => object, reducers = {}): Machine =>
+  defineMachine({ name: 'buggy', version: 2, previous: v1, initial: () => ({}), migrate, reducers })
 
-test('states that differ are a critical problem until they agree, and the probes still pass', async () => {
+test('diverged states are a critical problem until they agree, but health probes still pass', async () => {
   await using group = await open({ optionsOf: () => ({ storage: undefined }) })
   const { replica, app } = group.node(3)
+
   await replica.submit.differ()
   // Replicas compare their states in each new epoch.
   await group.crash(1)
   is((await untilProblem(group, 'states-differ')).standing.ok, false)
+
   const { body } = await app.inject('/metrics')
   match(body, /^quorate_problems\{code="states-differ",critical="true",node="\d"\} 1$/m)
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
@@ -77,7 +79,7 @@ test('states that differ are a critical problem until they agree, and the probes
   await untilProblem(group, 'states-differ', false)
 })
 
-test('a timer and a leader that throw are problems, which do not quote their errors', async () => {
+test('a timer or leader that throws is reported without quoting its error', async () => {
   await using group = await open()
 
   await group.node(1).replica.submit.schedule(undefined)
@@ -87,12 +89,14 @@ test('a timer and a leader that throw are problems, which do not quote their err
   not.match(JSON.stringify(await untilProblem(group, 'leading-failed')), 'secret')
 })
 
-test('different builds block an upgrade until they are equal, and then a failing migration does', async () => {
+test('an upgrade is blocked first by mismatched builds, and then by a failing migration', async () => {
   await using group = await open()
-  for (const nodeid of [1, 2]) await restart(group, nodeid, second(fail))
-  await restart(group, 3, second(fail, { other() {} }))
+
+  for (const nodeid of [1, 2]) await restart(group, nodeid, defineV2(fail))
+  await restart(group, 3, defineV2(fail, { other() {} }))
   await untilProblem(group, 'upgrade-blocked')
-  await restart(group, 3, second(fail))
+
+  await restart(group, 3, defineV2(fail))
   await untilProblem(group, 'migration-failed')
   await untilProblem(group, 'upgrade-blocked', false)
 })

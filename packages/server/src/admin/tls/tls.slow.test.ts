@@ -1,4 +1,4 @@
-// A group with its own authority: its nodes, its client certificates, and its secrets.
+// Tests a group with its own CA: node certificates, client certificates and secrets.
 
 import { generateKeyPairSync, type X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
@@ -33,27 +33,27 @@ import { type NodeOptions, type OpenNode, openNode } from '../../node/node.ts'
 
 type Pair = { readonly cert: string; readonly key: string }
 
-const secure = (url: string): string => url.replace('http:', 'https:')
+const toHttps = (url: string): string => url.replace('http:', 'https:')
 
-/** Sends a request on a new TLS connection. Resolves when the answer begins. */
-async function begin(url: string, options: RequestOptions): Promise<IncomingMessage> {
-  const [response] = await once(request(secure(url), { agent: false, ...options }).end(), 'response')
+/** Sends a request on a new TLS connection. Resolves when the response headers arrive. */
+async function startRequest(url: string, options: RequestOptions): Promise<IncomingMessage> {
+  const [response] = await once(request(toHttps(url), { agent: false, ...options }).end(), 'response')
   return response
 }
 
-async function ask(url: string, options: RequestOptions): Promise<[number | undefined, string]> {
-  const response = await begin(url, options)
+async function fetchText(url: string, options: RequestOptions): Promise<[number | undefined, string]> {
+  const response = await startRequest(url, options)
   return [response.statusCode, await text(response)]
 }
 
-/** Returns the node's certificate, or the code of the error. */
-async function lookAt(
+/** Returns the node's certificate, or the error code. */
+async function fetchCertificate(
   url: string,
   ca: string,
   options: RequestOptions = {},
 ): Promise<X509Certificate | string> {
   try {
-    const response = await begin(`${url}/metrics`, { ca, ...options })
+    const response = await startRequest(`${url}/metrics`, { ca, ...options })
     const certificate = (response.socket as TLSSocket).getPeerX509Certificate() as X509Certificate
     await text(response)
     return certificate
@@ -64,7 +64,7 @@ async function lookAt(
 
 async function untilSecure(url: string, ca: string, options: RequestOptions = {}): Promise<X509Certificate> {
   return waitUntil(async () => {
-    const found = await lookAt(url, ca, options)
+    const found = await fetchCertificate(url, ca, options)
     return typeof found !== 'string' && found
   }, url)
 }
@@ -96,20 +96,18 @@ const enable = async (): Promise<string> =>
 
 async function issue(name: string, fields: object = { role: 'client' }): Promise<Pair> {
   const { publicKey, privateKey: key } = createKeys()
-
   const response = await send('POST', '/commands/admin/issueCertificate', {
     identity: name,
     publicKey,
     ...fields,
   })
-
   is(response.status, 200)
 
   return { cert: ((await response.json()) as { result: Pair }).result.cert, key }
 }
 
 const identify = (pair: Partial<Pair>, options: RequestOptions = {}) =>
-  ask(`${group.url(2)}/queries/admin/identity`, { ca, ...pair, ...options })
+  fetchText(`${group.url(2)}/queries/admin/identity`, { ca, ...pair, ...options })
 
 test.before(async () => {
   const write = (line: string): void => {
@@ -122,10 +120,9 @@ test.before(async () => {
 
 test.after(() => group.close())
 
-test('only an operator without restrictions manages TLS', async () => {
+test('only an unrestricted operator can manage TLS', async () => {
   const client = await group.createToken('app', { role: 'client' })
   const restricted = await group.createToken('admin', { role: 'operator', prefixes: {} })
-
   const body = { publicKey: createKeys().publicKey, role: 'operator' }
 
   for (const [token, status] of [
@@ -140,6 +137,7 @@ test('only an operator without restrictions manages TLS', async () => {
       status,
     )
   }
+
   match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-ca')
   match(
     await (await send('POST', '/commands/admin/issueCertificate', { identity: 'x', ...body })).text(),
@@ -147,17 +145,19 @@ test('only an operator without restrictions manages TLS', async () => {
   )
 })
 
-test('all nodes get a certificate and a key of their own from one authority, however often it is enabled', async () => {
-  const authorities = await Promise.all([enable(), enable()])
-
+test('each node gets its own certificate and key from one CA, no matter how often TLS is enabled', async () => {
+  const cas = await Promise.all([enable(), enable()])
   ca = await enable()
-  equal(authorities, [ca, ca])
+  equal(cas, [ca, ca])
 
   const certificates = await Promise.all([1, 2, 3].map((nodeid) => untilSecure(group.url(nodeid), ca)))
   is(new Set(certificates.map(({ publicKey }) => publicKey.export({ type: 'spki', format: 'pem' }))).size, 3)
 
   await untilSecure(group.url(3), ca, { servername: 'counter.example' })
-  is(await lookAt(group.url(3), ca, { servername: 'other.example' }), 'ERR_TLS_CERT_ALTNAME_INVALID')
+  is(
+    await fetchCertificate(group.url(3), ca, { servername: 'other.example' }),
+    'ERR_TLS_CERT_ALTNAME_INVALID',
+  )
   is(await (await fetch(`${group.url(3)}/tls/ca`)).text(), ca)
 })
 
@@ -167,19 +167,20 @@ test('a blank node gets a certificate when it has joined', async () => {
   await untilSecure(group.url(3), ca)
 })
 
-test('a client certificate stands for its identity until it is revoked, which also ends its streams', async () => {
+test('a client certificate authenticates its identity until it is revoked, which also closes its streams', async () => {
   const pair = await issue('shop')
-  const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
+  const nodes = new Nodes([toHttps(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
 
   const { result: identity } = resultOf<{ result: object }>(
     await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' })),
   )
   equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
 
-  const stream = await begin(`${group.url(2)}/watches/changes`, { ca, ...pair })
+  const stream = await startRequest(`${group.url(2)}/watches/changes`, { ca, ...pair })
   const ended = text(stream)
   await send('POST', '/commands/admin/revoke', { identity: 'shop' })
   equal([stream.statusCode, (await ended).endsWith('event: reauthenticate\ndata: {}\n\n')], [200, true])
+
   // This request uses the connection that was opened before the revocation.
   is((await nodes.ask(() => ({ method: 'GET', path: '/queries/admin/identity' }))).status, 401)
 
@@ -195,11 +196,10 @@ test('a client certificate expires, and a token takes precedence over it', async
   match((await identify(await issue('both'), { headers }))[1], '"name":"root"')
 })
 
-test('not even the key of the authority makes a client certificate', async () => {
+test("a client certificate cannot be forged, even with the CA's key", async () => {
   const issuer = findCa(group.node(1).replica) as Pair
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const key = `${keys.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
-
   const forged = { cert: await certifyClient(issuer, 'root', keys.publicKey, null), key }
 
   for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])]) {
@@ -207,9 +207,8 @@ test('not even the key of the authority makes a client certificate', async () =>
   }
 })
 
-test('a foreign web page cannot use the certificate that a browser sends by itself', async () => {
+test('a foreign web page cannot use the certificate that a browser sends automatically', async () => {
   const pair = await issue('browser')
-
   const from = (site: string) => ({ headers: { origin: 'https://evil.example', 'sec-fetch-site': site } })
 
   equal(
@@ -218,7 +217,7 @@ test('a foreign web page cannot use the certificate that a browser sends by itse
   )
 })
 
-test('only a public key of P-256 is certified', async () => {
+test('only P-256 public keys are certified', async () => {
   const other = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' })
   for (const publicKey of [createKeys().privateKey, other, '-----BEGIN PUBLIC KEY-----\nx', '']) {
     const response = await send('POST', '/commands/admin/issueCertificate', {
@@ -232,53 +231,54 @@ test('only a public key of P-256 is certified', async () => {
   }
 })
 
-test('no answer and no line of the log contains a private key, a token or its hash', async () => {
+test('no response or log line contains a private key, a token or a token hash', async () => {
   const { app, replica } = group.node(1)
   const [, ...lines] = (findCa(replica) as Pair).key.trim().split('\n')
   const paths = Object.keys(app.swagger().paths ?? {}).filter(
     (path) => !/^\/(watches|commands|backup)/.test(path),
   )
-  const texts = [logged]
+  const outputs = [logged]
 
   for (const path of paths) {
-    texts.push(await (await send(path.startsWith('/queries') ? 'POST' : 'GET', path)).text())
+    outputs.push(await (await send(path.startsWith('/queries') ? 'POST' : 'GET', path)).text())
   }
 
   for (let index = 1; index <= replica.history.last; index++) {
-    texts.push(await (await send('POST', '/queries/admin/logState', { index })).text())
+    outputs.push(await (await send('POST', '/queries/admin/logState', { index })).text())
   }
 
   ok(paths.includes('/queries/admin/log') && logged.includes('enableTls'))
   for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)]) {
-    not.match(texts.join(), secret)
+    not.match(outputs.join(), secret)
   }
 })
 
-test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
-  const old = ca
-
+test('after the CA is replaced, clients need the new CA certificate, but keep their own certificates', async () => {
+  const oldCa = ca
   const pair = await issue('lasting')
+
   is((await send('POST', '/commands/admin/disableTls')).status, 200)
-  is(await lookAt(group.url(1), old), 'EPROTO')
+  is(await fetchCertificate(group.url(1), oldCa), 'EPROTO')
 
   ca = await enable()
   await untilSecure(group.url(2), ca)
-  is(typeof (await lookAt(group.url(2), old)), 'string')
+  is(typeof (await fetchCertificate(group.url(2), oldCa)), 'string')
   is((await identify(pair))[0], 200)
 })
 
-test('a late copy of enableTls or disableTls changes nothing', async () => {
-  const own = await openCounters({ limits: patientLimits })
-  await using _ = { [Symbol.asyncDispose]: () => own.close() }
-  const token = await own.createToken('root', { role: 'operator' })
+test('a late duplicate of enableTls or disableTls changes nothing', async () => {
+  const freshGroup = await openCounters({ limits: patientLimits })
+  await using _ = { [Symbol.asyncDispose]: () => freshGroup.close() }
+  const token = await freshGroup.createToken('root', { role: 'operator' })
 
   const submit = async (name: string, key: string): Promise<boolean> => {
     const headers = { authorization: `Bearer ${token}`, 'idempotency-key': key }
     is(
-      (await own.node(1).app.inject({ method: 'POST', url: `/commands/admin/${name}`, headers })).statusCode,
+      (await freshGroup.node(1).app.inject({ method: 'POST', url: `/commands/admin/${name}`, headers }))
+        .statusCode,
       200,
     )
-    return findCa(own.node(1).replica) !== undefined
+    return findCa(freshGroup.node(1).replica) !== undefined
   }
 
   is(await submit('disableTls', 'first'), false)
@@ -291,11 +291,11 @@ test('a late copy of enableTls or disableTls changes nothing', async () => {
 test.run()
 
 // Every address of 127.0.0.0/8 reaches this host, but only if a node listens on all addresses.
-const second = '127.0.0.2'
+const otherAddress = '127.0.0.2'
 
-const alone = suite('the port of a node')
+const portTest = suite('the port of a node')
 let opened: OpenNode<typeof counter>[] = []
-alone.after.each(async () => {
+portTest.after.each(async () => {
   await Promise.all(opened.map((node) => node.close()))
   opened = []
 })
@@ -311,7 +311,7 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
   const node = await openNode(counterService, {
     ...defaults,
     limits: patientLimits,
-    addresses: [second],
+    addresses: [otherAddress],
     ...options,
   })
 
@@ -325,7 +325,7 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
     port,
     send,
     own: `https://127.0.0.1:${port}`,
-    outer: `https://${second}:${port}`,
+    outer: `https://${otherAddress}:${port}`,
     async enable(): Promise<{ ca: string; url: string | null; error?: { message: string } }> {
       await node.replica.ready()
       await node.service.identities.addToken('root', 'secret', { role: 'operator' })
@@ -335,57 +335,63 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
   }
 }
 
-alone('it opens with TLS, is advertised, and closes again', async () => {
+portTest('the port is exposed and advertised only while TLS is enabled', async () => {
   const { enable, outer, send } = await open()
-
   const advertised = async (): Promise<unknown> =>
     ((await (await send('GET', '/queries/admin/status')).json()) as { result: { nodes: { url: unknown }[] } })
       .result.nodes[0]?.url
-  is(await lookAt(outer, ''), 'ECONNREFUSED')
+
+  is(await fetchCertificate(outer, ''), 'ECONNREFUSED')
 
   const { ca, url } = await enable()
-  equal([url, await advertised(), typeof (await lookAt(outer, ca))], [outer, outer, 'object'])
+  equal([url, await advertised(), typeof (await fetchCertificate(outer, ca))], [outer, outer, 'object'])
 
   await send('POST', '/commands/admin/disableTls')
-  equal([await advertised(), await lookAt(outer, ca)], [null, 'ECONNREFUSED'])
+  equal([await advertised(), await fetchCertificate(outer, ca)], [null, 'ECONNREFUSED'])
 })
 
-alone('it stays closed if the operator has chosen its address, or if it needs no token', async () => {
-  for (const { enable, own, outer } of [await open({}, '127.0.0.1'), await open({ insecure: true })]) {
-    const { ca } = await enable()
-    equal([typeof (await lookAt(own, ca)), await lookAt(outer, ca)], ['object', 'ECONNREFUSED'])
-  }
-})
+portTest(
+  'the port is not exposed if the operator chose its address, or if the node needs no token',
+  async () => {
+    for (const { enable, own, outer } of [await open({}, '127.0.0.1'), await open({ insecure: true })]) {
+      const { ca } = await enable()
+      equal(
+        [typeof (await fetchCertificate(own, ca)), await fetchCertificate(outer, ca)],
+        ['object', 'ECONNREFUSED'],
+      )
+    }
+  },
+)
 
-alone('an insecure node lets nobody enable TLS without a token', async () => {
+portTest('an insecure node lets nobody enable TLS without a token', async () => {
   const { send } = await open({ insecure: true })
   for (const name of ['enableTls', 'disableTls']) {
     match(await (await send('POST', `/commands/admin/${name}`)).text(), 'identity-needed')
   }
 })
 
-alone(
-  'if another program is in the way, the node says so, still answers its host, and opens later',
+portTest(
+  'if another process holds the port, the node reports it, still serves localhost, and binds later',
   async () => {
     const { enable, own, outer, port, node } = await open()
     const other = createServer()
 
-    await listen(other, port, second)
+    await listen(other, port, otherAddress)
     const { error } = await enable().finally(() => other.close())
 
     match(`${error?.message}`, /already in use/)
-    is(typeof (await lookAt(own, `${findCa(node.replica)?.cert}`)), 'object')
+    is(typeof (await fetchCertificate(own, `${findCa(node.replica)?.cert}`)), 'object')
     is((await enable()).url, outer)
   },
 )
 
-alone("a node with the operator's own certificate keeps it, and accepts client certificates", async () => {
+portTest("a node with the operator's own certificate keeps it, and accepts client certificates", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'))
   const paths = certify(folder, 'own')
   const tls = new Tls(paths)
   const ca = readFileSync(paths.cert, 'utf8')
-
   rmSync(folder, { recursive: true })
+
   const { enable, own, outer, node } = await open({ tls })
   is((await enable()).url, outer)
 
@@ -395,11 +401,12 @@ alone("a node with the operator's own certificate keeps it, and accepts client c
   const { cert } = (
     await node.app.inject({ method: 'POST', url: '/commands/admin/issueCertificate', headers, body })
   ).json().result
-  match((await ask(`${own}/queries/admin/identity`, { ca, cert, key }))[1], '"name":"ann"')
+
+  match((await fetchText(`${own}/queries/admin/identity`, { ca, cert, key }))[1], '"name":"ann"')
 })
 
-alone(
-  'without a majority, a node opens it after a restart, and renews its certificate as its clock demands',
+portTest(
+  'without a majority, a restarted node exposes its port and renews its certificate by its own clock',
   async () => {
     const disk = new MemoryDisk()
     const network = new MemoryNetwork({ nodes: [1, 2] })
@@ -412,6 +419,7 @@ alone(
     await both[0].node.replica.ready()
     const { cert: ca } = await ensureCa(both[0].node.replica, { deadlineMs: 60_000 })
     await Promise.all(both.map(({ node }) => node.close()))
+
     const advertise = 'https://counter.example:444/below'
     const { outer, node } = await open({
       voters,
@@ -420,7 +428,7 @@ alone(
       advertise,
     })
 
-    let last = (await lookAt(outer, ca)) as X509Certificate
+    let last = (await fetchCertificate(outer, ca)) as X509Certificate
 
     equal([last.checkHost('counter.example'), node.replica.status.primary], ['counter.example', false])
 
@@ -443,4 +451,4 @@ alone(
   },
 )
 
-alone.run()
+portTest.run()

@@ -1,4 +1,5 @@
-// test/deploy/one-file.all.test.ts tries a whole service, and older versions of Node.js.
+// Tests bundling a service into one file. test/deploy/one-file.all.test.ts covers a whole service, and older
+// versions of Node.js.
 
 import { rejects } from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -13,7 +14,7 @@ const project = realpathSync(temporaryFolder('project'))
 const entry = join(project, 'main.ts')
 
 /** The name of `entry` in messages and in `withoutFiles`. */
-const own = relative('.', entry)
+const entryName = relative('.', entry)
 
 function write(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true })
@@ -21,7 +22,7 @@ function write(path: string, text: string): void {
 }
 
 /** Builds a module, and runs it in a folder where somebody has planted the package `planted`. */
-async function buildAndRun(code: string, withoutFiles: readonly string[] = [own]) {
+async function buildAndRun(code: string, withoutFiles: readonly string[] = [entryName]) {
   const host = temporaryFolder('host')
   write(entry, code)
   write(join(project, 'package.json'), '{ "sideEffects": false }')
@@ -36,8 +37,8 @@ async function buildAndRun(code: string, withoutFiles: readonly string[] = [own]
   return spawnSync(process.execPath, ['votes.mjs'], { cwd: host, env: {}, encoding: 'utf8' })
 }
 
-test('a bundle loads built-in modules, and no other code from outside of itself', async () => {
-  const ways = [
+test('a bundle loads built-in modules, but no other external code', async () => {
+  const snippets = [
     "require('NAME')",
     'require(name)',
     'createRequire(import.meta.url)(name)',
@@ -49,14 +50,18 @@ test('a bundle loads built-in modules, and no other code from outside of itself'
     'import.meta.resolve(name)',
   ]
 
-  const attempt = (way: string, name: string): string => `
-    try { const name = process.env.UNSET ?? '${name}'; ${way.replace('NAME', name)}; console.log('loaded') }
+  const attempt = (snippet: string, name: string): string => `
+    try { const name = process.env.UNSET ?? '${name}'; ${snippet.replace('NAME', name)}; console.log('loaded') }
     catch (error) { console.log(error.code) }`
   const { stdout, stderr } = await buildAndRun(`import { createRequire } from 'node:module'
-    ${ways.map((way) => attempt(way, 'planted') + attempt(way, 'os')).join('')}
+    ${snippets.map((snippet) => attempt(snippet, 'planted') + attempt(snippet, 'os')).join('')}
     await new Function('return import("planted")')().catch(() => console.log('no import'))`)
 
-  equal(stdout.split('\n'), [...ways.flatMap(() => ['MODULE_NOT_FOUND', 'loaded']), 'no import', ''], stderr)
+  equal(
+    stdout.split('\n'),
+    [...snippets.flatMap(() => ['MODULE_NOT_FOUND', 'loaded']), 'no import', ''],
+    stderr,
+  )
 })
 
 test('a bundle keeps the strings, the strict mode and the path of its module', async () => {
@@ -65,7 +70,7 @@ test('a bundle keeps the strings, the strict mode and the path of its module', a
   match(stdout, /^2 \$\{sum\} \\ ` é \\d undefined file:\S+\/votes\.mjs\n$/, stderr)
 })
 
-test('a bundle fails if its module throws, or waits for nothing', async () => {
+test('a bundle fails if its module throws, or awaits a promise that never settles', async () => {
   const { status, stderr } = await buildAndRun("throw new Error('No JWT_SECRET')")
 
   is(status, 1)
@@ -74,8 +79,8 @@ test('a bundle fails if its module throws, or waits for nothing', async () => {
   is((await buildAndRun('await new Promise(() => {})')).status, 13)
 })
 
-test('the build fails for each way to find a file, and names the package that the application imports', async () => {
-  const ways = [
+test('the build fails for every way of locating a file, and names the package that the application imports', async () => {
+  const snippets = [
     'module.exports = () => __dirname',
     'module.exports = () => __filename',
     "module.exports = () => require.resolve('./index.js')",
@@ -89,10 +94,10 @@ test('the build fails for each way to find a file, and names the package that th
     "module.exports = require('@ways/0')",
   ]
 
-  const names = ways.map((way, place) => {
-    write(join(project, `node_modules/@ways/${place}/index.js`), way)
-    write(join(project, `node_modules/@ways/${place}/addon.node`), '')
-    return `@ways/${place}`
+  const names = snippets.map((snippet, index) => {
+    write(join(project, `node_modules/@ways/${index}/index.js`), snippet)
+    write(join(project, `node_modules/@ways/${index}/addon.node`), '')
+    return `@ways/${index}`
   })
 
   const code = `console.log([import.meta.url, ${names.map((name) => `await import('${name}')`)}].length)`
@@ -100,9 +105,9 @@ test('the build fails for each way to find a file, and names the package that th
     message: new RegExp(`--without-files ${expected.join(' ')}\n`),
   })
 
-  await rejects(buildAndRun(code, []), advises([own, ...names]))
-  await rejects(buildAndRun(code, [own, '@ways/0']), advises(names.slice(1)))
-  is((await buildAndRun(code, [own, ...names])).stdout, `${ways.length + 1}\n`)
+  await rejects(buildAndRun(code, []), advises([entryName, ...names]))
+  await rejects(buildAndRun(code, [entryName, '@ways/0']), advises(names.slice(1)))
+  is((await buildAndRun(code, [entryName, ...names])).stdout, `${snippets.length + 1}\n`)
 })
 
 test('unused code, strings and local names do not fail the build', async () => {
@@ -112,15 +117,15 @@ test('unused code, strings and local names do not fail the build', async () => {
     export const unused = () => import.meta.url
     export const used = (__dirname) => createRequire(import.meta.url)('path').join(__dirname, '__filename')`,
   )
+
   is(
     (await buildAndRun("import { used } from 'harmless'; console.log(used('a'))", [])).stdout,
     'a/__filename\n',
   )
 })
 
-test('without its files, a package uses its fallback, and finds nothing beside the build', async () => {
+test('without its files, a package uses its fallback, and cannot read files next to the bundle', async () => {
   write(join(project, 'node_modules/optional/addon.node'), '')
-
   write(
     join(project, 'node_modules/optional/index.js'),
     `try { require('./addon.node') } catch { console.log('fallback') }

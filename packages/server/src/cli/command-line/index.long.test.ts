@@ -12,7 +12,7 @@ import {
   wholeNumber,
 } from './index.ts'
 
-/** Runs a small program. Returns its exit code, what it printed, and the options that its action received. */
+/** Runs a small CLI. Returns its exit code, what it printed, and the options that its action received. */
 async function run(...args: string[]) {
   const printed = { out: '', err: '' }
   let received: unknown
@@ -43,13 +43,13 @@ async function run(...args: string[]) {
   return { code, ...printed, received }
 }
 
-test('a cleanup that fails does not hide the first error', async () => {
+test('a failing cleanup does not hide the first error', async () => {
   const { code, err } = await run('untidy')
   is(code, 2)
   match(err, 'too messy')
 })
 
-test('arguments and options arrive with their types', async () => {
+test('arguments and options are parsed into their types', async () => {
   const { code, received } = await run('ann', '--times', '3', '--seconds', '0.5')
   equal([code, received], [0, { name: 'ann', times: 3, seconds: 0.5 }])
 })
@@ -70,7 +70,7 @@ for (const [name, args, message] of [
   ['a number out of range', ['ann', '--times', '10'], 'It must be a whole number from 1 to 9.'],
   ['a fraction where a whole number is needed', ['ann', '--times', '1.5'], 'It must be a whole number'],
   ['zero where a positive number is needed', ['ann', '--seconds', '0'], 'It must be a number above 0.'],
-  ['arguments that the action refuses', ['nobody'], 'This name is reserved.'],
+  ['an argument that the action rejects', ['nobody'], 'This name is reserved.'],
 ] as const) {
   test(`${name} leads to exit code 2, and the error points to --help`, async () => {
     const { code, out, err } = await run(...args)
@@ -86,17 +86,17 @@ test('a failure leads to exit code 1 and one sentence', async () => {
   equal([code, err], [1, 'The ghost is not there.\n'])
 })
 
-test('a failure can have an exit code of its own, and no message', async () => {
+test('a failure can have a custom exit code, with or without a message', async () => {
   equal(await runNested('greet', 'ghost'), { code: 3, err: 'No such ghost.\n' })
   equal(await runNested('greet', 'ann'), { code: 7, err: '' })
 })
 
-test('an error of a nested command points to the help of that command', async () => {
-  const see = /^.+\nSee town people greet --help\.\n$/
+test("an error in a nested command points to that command's help", async () => {
+  const helpHint = /^.+\nSee town people greet --help\.\n$/
   for (const args of [['greet'], ['greet', 'nobody']]) {
     const { code, err } = await runNested(...args)
     is(code, 2)
-    match(err, see)
+    match(err, helpHint)
   }
 })
 
@@ -123,7 +123,7 @@ async function runNested(...args: string[]) {
   return { code, err }
 }
 
-test('environment variables stand in for options that are not given', async () => {
+test('environment variables supply omitted options', async () => {
   const run = async (environment: Record<string, string>, ...args: string[]): Promise<unknown> => {
     Object.assign(process.env, environment)
 
@@ -148,7 +148,7 @@ test('environment variables stand in for options that are not given', async () =
     insecure: true,
   })
   equal(await run({ QUORATE_TLS_KEY: 'a' }, '--tls-key', 'b'), { tlsKey: 'b' })
-  for (const no of ['false', '0', 'no', '']) equal(await run({ QUORATE_INSECURE: no }), {})
+  for (const falseValue of ['false', '0', 'no', '']) equal(await run({ QUORATE_INSECURE: falseValue }), {})
   equal(await run({ QUORATE_TLS_KEY: '' }), {})
 })
 

@@ -3,16 +3,16 @@ import { test } from 'uvu'
 import { is } from 'uvu/assert'
 import { quote } from './shell-words.ts'
 
-const outputOf = (...words: string[]): string =>
+const runInShell = (...words: string[]): string =>
   execFileSync('sh', ['-c', quote(words)], { encoding: 'utf8' })
 
-test('the shell passes all words unchanged to the program', () => {
+test('the shell passes all words to the command unchanged', () => {
   const words = ['', "it's", '$HOME', 'a  b', 'A=b c', '--x=*', 'two\nlines', '\\']
-  is(outputOf('printf', '%s|', ...words), words.map((word) => `${word}|`).join(''))
+  is(runInShell('printf', '%s|', ...words), words.map((word) => `${word}|`).join(''))
 })
 
-test('NAME=VALUE sets a variable if it comes before the program, whatever characters the value has', () => {
-  is(outputOf('A=b', "GREETING=it's  $5", 'printenv', 'A', 'GREETING'), "b\nit's  $5\n")
+test('NAME=VALUE before the command sets a variable, whatever characters the value contains', () => {
+  is(runInShell('A=b', "GREETING=it's  $5", 'printenv', 'A', 'GREETING'), "b\nit's  $5\n")
 })
 
 test.run()

@@ -1,4 +1,5 @@
-// The operator's commands in the CLI of a user's service. The tests of `quorate` have the details of each.
+// Tests the operator commands in the CLI of a user's service. The `quorate` tests cover each command in
+// detail.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -36,7 +37,7 @@ function createMail(machine: Machine, io: Partial<Io>): AnyCommand {
   return cli
 }
 
-/** @param interruptAt Ctrl-C follows the first line that matches */
+/** Runs the `mail` CLI, and simulates Ctrl-C after the first line that matches `interruptAt`. */
 async function mail(args: string[], machine: Machine = v1, interruptAt?: RegExp) {
   const lines: string[] = []
   const stop = new AbortController()
@@ -45,35 +46,38 @@ async function mail(args: string[], machine: Machine = v1, interruptAt?: RegExp)
     if (interruptAt?.test(line)) stop.abort('SIGINT')
   }
   const io = { out: async (line: string) => problem(line), problem, signal: stop.signal }
+
   const code = await runWithIo(createMail(machine, io), args, io as Io)
   return { code, text: lines.join('\n') }
 }
 
 const listPaths = (command: AnyCommand): string[][] => [
   [],
-  ...command.commands.flatMap((each) => listPaths(each).map((path) => [each.name(), ...path])),
+  ...command.commands.flatMap((child) => listPaths(child).map((path) => [child.name(), ...path])),
 ]
 
 const tree = createMail(v1, {})
 const foreignAdvice = new RegExp(
-  `quorate (${tree.commands.map((each) => each.name()).join('|')})\\b|(systemctl \\w+ |--unit=)quorate`,
+  `quorate (${tree.commands.map((command) => command.name()).join('|')})\\b|(systemctl \\w+ |--unit=)quorate`,
 )
 
-test('no help names a command of quorate that the service has itself', async () => {
+test('the help never points to a quorate command that the service has itself', async () => {
   for (const path of listPaths(tree)) {
     const { code, text } = await mail([...path, '--help'])
     equal([path, code, foreignAdvice.exec(text)?.[0]], [path, 0, undefined])
   }
 })
 
-test('no message in the code that other services run names such a command', () => {
+test('messages in shared code do not hard-code a quorate command', () => {
   const root = new URL('../../../../../', import.meta.url)
   const packages = ['client/src', 'core/src', 'page/app', 'server/src', 'storage/src'].map(
-    (each) => `packages/${each}/`,
+    (path) => `packages/${path}/`,
   )
 
-  const files = [...packages, ...['jobs', 'locks', 'store'].map((each) => `services/${each}/src/`)]
-    .flatMap((place) => readdirSync(new URL(place, root), { recursive: true }).map((file) => place + file))
+  const files = [...packages, ...['jobs', 'locks', 'store'].map((name) => `services/${name}/src/`)]
+    .flatMap((directory) =>
+      readdirSync(new URL(directory, root), { recursive: true }).map((file) => directory + file),
+    )
     .filter((file) => /\.tsx?$/.test(file) && !file.includes('.test'))
   ok(files.length > 100)
 
@@ -95,6 +99,7 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   for (const nodeid of [2, 3]) await replica.admin.drain({ nodeid })
   await replica.submit.send(null)
   await waitUntil(() => finish !== undefined)
+
   const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)
   finish?.()
 
@@ -102,11 +107,12 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   match(text, /stays drained.*mail node resume 1/)
 })
 
-test('a service backs itself up. Without a majority, its commands give only advice for its CLI', async () => {
+test('a service can back itself up, and its advice without a majority mentions only its own CLI', async () => {
   await using group = await DevGroup.open(defineService({ machine: v1 }), { log: null })
   await group.createToken('ann', { role: 'operator', token: 'secret' })
   const connection = ['--url', group.url(1), '--token', 'secret']
   await group.node(1).replica.submit.count()
+
   const backup = join(folder, 'backup')
   const restored = join(folder, 'restored')
   is((await mail(['backup', backup, ...connection])).code, 0)
@@ -117,16 +123,23 @@ test('a service backs itself up. Without a majority, its commands give only advi
   for (const nodeid of [2, 3]) await group.crash(nodeid)
   await waitUntil(() => group.node(1).replica.status.obstacle !== null)
   match((await mail(['status', ...connection])).text, 'mail force --help')
-  const texts = await Promise.all(
+
+  const outputs = await Promise.all(
     listPaths(tree).map(async (path) => {
-      const command = path.reduce((at, word) => at.commands.find((each) => each.name() === word) ?? at, tree)
+      const command = path.reduce(
+        (parent, word) => parent.commands.find((child) => child.name() === word) ?? parent,
+        tree,
+      )
       if (!command.options.some(({ long }) => long === '--url')) return ''
-      const given = command.registeredArguments.map((each) => (each.name() === 'file' ? `${backup}2` : '1'))
-      return (await mail([...path, ...given, ...connection], v1, /majority/)).text
+      const args = command.registeredArguments.map((argument) =>
+        argument.name() === 'file' ? `${backup}2` : '1',
+      )
+      return (await mail([...path, ...args, ...connection], v1, /majority/)).text
     }),
   )
-  ok(texts.filter((text) => text.includes('majority')).length > 5)
-  for (const text of texts) not.match(text, /\?\w+=|Idempotency-Key|Authorization|replica\.\w|quorate /, text)
+  ok(outputs.filter((output) => output.includes('majority')).length > 5)
+  for (const output of outputs)
+    not.match(output, /\?\w+=|Idempotency-Key|Authorization|replica\.\w|quorate /, output)
 })
 
 test('check fails for each build that could not take over the data', async () => {
@@ -137,6 +150,7 @@ test('check fails for each build that could not take over the data', async () =>
   await replica.ready()
   await replica.submit.count()
   await replica.close()
+
   const backup = `${path}.backup`
   is((await mail(['backup', backup, '--storage', path])).code, 0)
 
@@ -158,6 +172,7 @@ test('check fails for each build that could not take over the data', async () =>
     [defineMachine({ ...definition, version: 2 }), 1, /version 1/],
     [defineMachine({ ...definition, version: 1, name: 'other' }), 1, /belongs to the machine 'mail'/],
   ]
+
   for (const [machine, expected, message] of cases) {
     const { code, text } = await mail(['check', backup], machine)
     match(text, message, text)

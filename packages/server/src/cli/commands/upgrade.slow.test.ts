@@ -1,4 +1,4 @@
-// The commands `upgrade` and `status` during a rollout.
+// Tests the `upgrade` and `status` commands during a rollout.
 
 import { defineMachine } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -11,11 +11,11 @@ import { createCli, runCli } from '../command-line/index.ts'
 import type { Io } from '../command-line/io.ts'
 import { createShell, operatorCommands, type ServiceInfo } from './index.ts'
 
-const one = defineMachine({ name: 'tally', version: 1, initial: () => ({}), reducers: { touch() {} } })
-const older = defineService({ machine: one })
+const v1 = defineMachine({ name: 'tally', version: 1, initial: () => ({}), reducers: { touch() {} } })
+const older = defineService({ machine: v1 })
 const defineNewer = (migrate: () => object) =>
   defineService({
-    machine: defineMachine({ ...one.definition, version: 2, previous: one, migrate }),
+    machine: defineMachine({ ...v1.definition, version: 2, previous: v1, migrate }),
     previous: older,
   })
 
@@ -52,11 +52,11 @@ async function open() {
   return { run, install, [Symbol.asyncDispose]: () => group.close() }
 }
 
-test('during a hold, a node can return to its old build, and the release switches', async () => {
+test('a node can roll back while the upgrade is held, and releasing the hold switches versions', async () => {
   await using stage = await open()
   const { run, install } = stage
-
   const newer = defineNewer(() => ({}))
+
   is(await run('upgrade', 'hold'), '0: The group stays at version 1 until "tally upgrade release".')
 
   await install(newer, 1, 2, 3)
@@ -72,7 +72,6 @@ test('during a hold, a node can return to its old build, and the release switche
 
 test('the release fails if the migration does', async () => {
   await using stage = await open()
-
   await stage.run('upgrade', 'hold')
   const faulty = defineNewer(() => {
     throw new Error('a bug')

@@ -8,7 +8,7 @@ const listStrays = async (all: string, configured: string): Promise<string[]> =>
 const configured = 'uidgid.config.uid.65534 (u8) = 1'
 const admitted = 'uidgid.uid.65534 (u8) = 1'
 
-test('a user in the configuration is no stray', async () => {
+test('a configured user is not a stray', async () => {
   equal(await listStrays(`${configured}\n${admitted}`, configured), [])
 })
 

@@ -22,16 +22,16 @@ function write(name: string, mode: number): string {
 function protectAsPackage(path: string): void {
   const script = readFileSync(join(root, 'debian/quorate.postinst'), 'utf8')
   const [statement = 'false'] = /find -L \/etc\/default .*?\+$/ms.exec(script) ?? []
-  const own = statement.replace('/etc/default', dirname(path)).replaceAll('root', `${process.getuid?.()}`)
-  execFileSync('sh', ['-ec', own])
+  const command = statement.replace('/etc/default', dirname(path)).replaceAll('root', `${process.getuid?.()}`)
+  execFileSync('sh', ['-ec', command])
 }
 
 for (const protect of [protectSettings, protectAsPackage]) {
-  test(`${protect.name} closes the settings and their copies, and keeps the access of a chosen group`, () => {
+  test(`${protect.name} makes the settings and their copies private, but keeps deliberate group access`, () => {
     const other = write('default/quorate-other', 0o644)
 
     for (const mode of [0o644, 0o666, 0o602, 0o640, 0o600]) {
-      const paths = ['', '~', '.dpkg-old'].map((ending) => write(`default/quorate${ending}`, mode))
+      const paths = ['', '~', '.dpkg-old'].map((suffix) => write(`default/quorate${suffix}`, mode))
       protect(`${paths[0]}`)
       for (const path of paths) {
         is(readMode(path), mode === 0o640 ? mode : 0o600)
@@ -55,7 +55,6 @@ test('missing settings are created, so that a secret is private when it is added
 
 test('a file is exposed only if all users can reach and open it', () => {
   const link = join(folder, 'link')
-
   symlinkSync('/etc/passwd', link)
 
   const paths = ['/etc/passwd', link, '/etc/shadow', write('closed/key', 0o644), join(folder, 'missing')]

@@ -15,6 +15,7 @@ DOUBLE="a\"b\n\$"
 EMPTY=
 TWICE=first
 TWICE=last`
+
   equal(parseSettings(text), {
     BARE: 'a #b $c "d"\\e',
     CONTINUED: 'one two',

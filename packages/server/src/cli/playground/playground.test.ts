@@ -3,7 +3,7 @@ import { is } from 'uvu/assert'
 import { Playground } from './playground.ts'
 import type { Stage } from './stage.ts'
 
-test('a node shows as wiped while it still closes, and as crashed if the wipe fails', async () => {
+test('a node shows as wiped while it is still closing, and as crashed if the wipe fails', async () => {
   const readProcess = () => playground.until('a state', (_, { nodes }) => nodes[2]?.process)
   let whileClosing: string | undefined
   const stage = {

@@ -12,6 +12,7 @@ test("housekeeping is marked, and never hides a user's command in the same entry
     const { isHousekeeping, name } = describe(routine, 'report')
     equal([isHousekeeping, name], [false, 'report'])
   }
+
   is(describeEntry({ ...position, type: 'tick', commands: [] }).isHousekeeping, true)
 })
 

@@ -1,4 +1,4 @@
-// `startNode` without Corosync. examples/hono tests it on real daemons.
+// Tests `startNode` without Corosync. examples/hono tests it on real daemons.
 
 import { strict as assert } from 'node:assert'
 import { existsSync, readdirSync, statSync } from 'node:fs'
@@ -38,7 +38,6 @@ test('a node keeps its data, can be closed twice, and leaves neither files nor l
 
   for (const ticket of [1, 2]) {
     await using node = await startNode(service, { ...options, storage })
-
     await using client = connect<typeof service>(node.urls, timeouts)
     assert.equal(await client.submit.take(), ticket)
 
@@ -55,7 +54,7 @@ test('a node keeps its data, can be closed twice, and leaves neither files nor l
   await (await openStorage({ path: storage })).close()
 })
 
-test('the clients continue while the playground crashes and restarts each node', async () => {
+test('clients keep working while the playground crashes and restarts each node', async () => {
   let printed = ''
   const log = pino({}, { write: (line) => (printed += line) })
   await using node = await startNode(service, { ...options, log })
@@ -86,9 +85,8 @@ test('a save is an ordinary restart, so the group keeps its id', async () => {
   assert.equal(ids.size, 1)
 })
 
-test('a setup that reads the state before the group has migrated it fails the start with advice', async () => {
+test('startup fails with advice if setup reads the state before the group has migrated it', async () => {
   const storage = temporaryFolder('start-node')
-
   await (await startNode(service, { ...options, storage })).close()
 
   const { machine: previous } = service
@@ -119,7 +117,7 @@ test('the playground waits for its token, even if that takes longer than a deadl
   const disks: Disks = {
     async open() {
       const storage = new MemoryDisk().open()
-      const write: Storage['write'] = (...given) => void held.then(() => storage.write(...given))
+      const write: Storage['write'] = (...args) => void held.then(() => storage.write(...args))
       return { load: () => storage.load(), write, close: () => held.then(() => storage.close()) }
     },
     wipe() {},
@@ -130,9 +128,8 @@ test('the playground waits for its token, even if that takes longer than a deadl
   await stage.addToken('token').finally(stage.close)
 })
 
-test('a port in use, or a string as dev, fails the start', async () => {
+test('startup fails if the port is in use, or if `dev` is a string', async () => {
   const { port, other } = await occupyPort()
-
   await using _ = other
 
   await assert.rejects(startNode(service, { ...options, port }), /is already in use.*hot reload.*globalThis/)

@@ -8,8 +8,8 @@ test('a result is shared only for a frozen key, the same variant and the same tu
   let count = 0
   const get = (key: object, variant: string): number => cache.get(key, variant, () => ++count)
   const frozen = Object.freeze({})
-
   const mutable = {}
+
   equal([get(frozen, 'a'), get(frozen, 'a'), get(frozen, 'b')], [1, 1, 2])
   equal([get(mutable, 'a'), get(mutable, 'a')], [3, 4])
 

@@ -23,15 +23,16 @@ function open(feed: (wake: () => void) => EventFeed, node = createNode()): Reada
 }
 
 /** Opens a stream whose events the test emits. */
-function openFed(node: StreamOptions) {
+function openWithEmitter(node: StreamOptions) {
   const unread: string[] = []
   const received: string[] = []
   let wake = (): void => {}
-  const stream = open((given) => {
-    wake = given
+  const stream = open((wakeStream) => {
+    wake = wakeStream
     return { next: () => unread.splice(0).join(''), close() {} }
   }, node)
   stream.on('data', (text) => received.push(String(text)))
+
   const emit = (text: string): void => {
     unread.push(text)
     wake()
@@ -39,14 +40,13 @@ function openFed(node: StreamOptions) {
   return { stream, received, emit }
 }
 
-for (const [load, others, padding, expected] of [
+for (const [title, others, padding, expected] of [
   ['on an idle node, each event is sent immediately', 0, '', ['a', 'b', 'c', 'd']],
   ['if many streams write, events are sent together', 100, '', ['a', 'bcd']],
   ['after a long write, events are sent together', 0, ' '.repeat(100_000), ['a', 'bcd']],
 ] as const) {
-  test(load, async () => {
+  test(title, async () => {
     let nowMs = 0
-
     mock.timers.enable({ apis: ['setTimeout'] })
     mock.method(performance, 'now', () => nowMs)
     const advance = async (ms: number): Promise<void> => {
@@ -57,25 +57,26 @@ for (const [load, others, padding, expected] of [
     }
 
     const node = createNode()
-    const all = Array.from({ length: others + 1 }, () => openFed(node))
+    const streams = Array.from({ length: others + 1 }, () => openWithEmitter(node))
     await advance(50)
+
     for (const text of [`a${padding}`, ...'bcd']) {
-      for (const { emit } of all) emit(text)
+      for (const { emit } of streams) emit(text)
       await advance(1)
     }
 
     await advance(46)
     mock.reset()
-    for (const { stream } of all) stream.destroy()
+    for (const { stream } of streams) stream.destroy()
 
     equal(
-      all.at(-1)?.received.map((text) => text.trim()),
+      streams.at(-1)?.received.map((text) => text.trim()),
       [':', ...expected],
     )
   })
 }
 
-test('a stream without events sends a comment at once, and with it the headers', () => {
+test('a stream without events immediately sends a comment, which flushes the headers', () => {
   const stream = open(() => ({ next: () => '', close() {} }))
   const first = stream.read()
 
@@ -87,9 +88,10 @@ test('a stream without events sends a comment at once, and with it the headers',
 test('a closed feed is not asked for events, even if a heartbeat was sent just before', async () => {
   mock.timers.enable({ apis: ['setInterval', 'setTimeout'] })
   mock.method(performance, 'now', () => 0)
+
   let wake = (): void => {}
-  const stream: Readable = open((given) => {
-    wake = given
+  const stream: Readable = open((wakeStream) => {
+    wake = wakeStream
     return {
       next() {
         is(stream.destroyed, false)
@@ -114,9 +116,10 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
   mock.reset()
 })
 
-test('a stream that is opened while the node shuts down ends at once', async () => {
+test('a stream that is opened during shutdown closes immediately', async () => {
   const node = createNode()
   node.openCalls.end()
+
   const stream = open(() => ({ next: () => '', close() {} }), node)
   stream.resume()
   await once(stream, 'end')

@@ -15,7 +15,7 @@ function createNode(hasMajority: boolean, deadlineMs = defaultHttpLimits.deadlin
   return { limits, openCalls: new OpenCalls(limits), majority: { isPresent: hasMajority } }
 }
 
-test('if the majority is lost while the answer to a command is delayed, the outcome of the request is unknown', async () => {
+test("a command's outcome is unknown if the majority is lost during its long poll", async () => {
   const node = createNode(true)
   const outcomes = (['queries', 'commands'] as const).map((kind) =>
     holdPoll(node, peer, kind, 60_000, (signal) => once(signal, 'abort')).catch(
@@ -28,7 +28,7 @@ test('if the majority is lost while the answer to a command is delayed, the outc
   equal(await Promise.all(outcomes), ['unapplied', 'unknown'])
 })
 
-test('an answer that is due while the majority is missing waits until the majority is back', async () => {
+test('a long poll that expires without a majority responds when the majority is back', async () => {
   const node = createNode(false)
   const response = holdPoll(node, peer, 'commands', 1, async (signal) => {
     await once(signal, 'abort')
@@ -41,7 +41,7 @@ test('an answer that is due while the majority is missing waits until the majori
   equal(await response, 'waiting')
 })
 
-test('an answer that is due fails if the majority stays away', async () => {
+test('an expired long poll fails if the majority does not return', async () => {
   const node = createNode(false, 60)
 
   const response = holdPoll(node, peer, 'queries', 1, (signal) => once(signal, 'abort'))
@@ -49,13 +49,13 @@ test('an answer that is due fails if the majority stays away', async () => {
   equal(await response.catch(({ code }) => code), 'NoQuorum')
 })
 
-test('a delayed answer is not taken from the empty state of a replica that starts over', async () => {
-  const acts = [async () => 'free', () => Promise.reject(new Rejection('session-ended'))]
-  for (const act of acts) {
+test('a long poll does not respond from the empty state of a replica that starts over', async () => {
+  const handlers = [async () => 'free', () => Promise.reject(new Rejection('session-ended'))]
+  for (const handle of handlers) {
     const node = createNode(false)
     const response = holdPoll(node, peer, 'queries', 60_000, async (signal) => {
       await once(signal, 'abort')
-      return act()
+      return handle()
     })
 
     node.openCalls.end()

@@ -38,7 +38,7 @@ const service = defineService({
   },
 })
 
-test('a function that runs again only after a change of the state fails if it reads the clock', async () => {
+test('a function that only reruns on state changes fails if it reads the clock', async () => {
   await using group = await DevGroup.open(service, { log: null, showsBugs: true, limits: patientLimits })
   await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
   const hold = { holdMs: 20_000 }
@@ -54,6 +54,7 @@ test('a function that runs again only after a change of the state fails if it re
   for (const call of calls) {
     match(await call().then(String, ({ code, message }) => `${code} ${message}`), /^query-failed .*Date\.now/)
   }
+
   is(await client.query.once(), false)
   is((await client.watch.feed().next()).value, false)
 })

@@ -1,4 +1,4 @@
-// How the code of an operation continues after each wait of the framework.
+// Tests how an operation's code resumes after each kind of wait that the framework offers.
 
 import { EventEmitter, once } from 'node:events'
 import { defineMachine, Table } from '@quorate/core'
@@ -26,15 +26,15 @@ const machine = defineMachine({
   },
 })
 
-type Code = (call: Call<typeof machine>) => Promise<unknown>
+type Handler = (call: Call<typeof machine>) => Promise<unknown>
 
-let code: Code
+let handler: Handler
 const define = operationsOf<typeof machine>()
 const common = { role: 'client', waits: true, input: z.void(), result: z.unknown() } as const
 const service = defineService({
   machine,
-  commands: { run: define.command({ ...common, run: (_, call) => code(call) }) },
-  queries: { look: define.query({ ...common, run: (_, call) => code(call as never) }) },
+  commands: { run: define.command({ ...common, run: (_, call) => handler(call) }) },
+  queries: { look: define.query({ ...common, run: (_, call) => handler(call as never) }) },
 })
 
 const callWaits = {
@@ -42,9 +42,9 @@ const callWaits = {
   page: (call) => call.page({ limit: 1 }, ({ rows }) => rows),
   until: (call) => call.until(() => true, Boolean),
   submit: (call) => call.submit.count(),
-} satisfies Record<string, Code>
+} satisfies Record<string, Handler>
 
-const waits: Record<string, Code> = {
+const waits: Record<string, Handler> = {
   ...callWaits,
   rejection: (call) => call.submit.reject(),
   wake(call) {
@@ -68,21 +68,23 @@ test.before(async () => {
 
 test.after(() => group.close())
 
-const calls = 20
+const callCount = 20
 
-/** Lets all calls of a frame start their wait concurrently. Returns how many have continued in one turn. */
-async function countPerTurn(wait: Code, path: string, options: object): Promise<number> {
+/** Starts the wait in all calls of a frame concurrently. Returns the most calls that resumed in one turn. */
+async function countPerTurn(wait: Handler, path: string, options: object): Promise<number> {
   using socket = await RawSocket.open(group.url(1))
   using turns = new ScarceTurns(FairScheduler)
-  code = (call) => once(gate, 'open').then(() => wait(call).finally(turns.step))
-  socket.sendFrame(calls, path, { options })
-  await waitUntil(() => gate.listenerCount('open') === calls)
+
+  handler = (call) => once(gate, 'open').then(() => wait(call).finally(turns.step))
+  socket.sendFrame(callCount, path, { options })
+  await waitUntil(() => gate.listenerCount('open') === callCount)
+
   gate.emit('open')
-  await waitUntil(() => turns.steps === calls)
+  await waitUntil(() => turns.steps === callCount)
   return turns.stepsPerTurnMax
 }
 
-test("the code after each wait of the framework counts for the node's turn", async () => {
+test("code that resumes after any framework wait counts toward the node's turn", async () => {
   const counts: Record<string, number> = {
     stale: await countPerTurn(callWaits.read, '/queries/look', { stale: true }),
   }
@@ -97,11 +99,11 @@ test("the code after each wait of the framework counts for the node's turn", asy
   )
 })
 
-/** Returns whether a call gets past a wait, if its client has gone after the step `first`. */
-async function continuesAlone(first: Code, wait: Code): Promise<boolean> {
+/** Returns whether a call gets past a wait, if its client disconnects after the step `first`. */
+async function survivesDisconnect(first: Handler, wait: Handler): Promise<boolean> {
   using socket = await RawSocket.open(group.url(1))
 
-  code = async (call) => {
+  handler = async (call) => {
     await first(call)
     socket.webSocket.terminate()
     await waitUntil(() => call.isClosed)
@@ -114,10 +116,10 @@ async function continuesAlone(first: Code, wait: Code): Promise<boolean> {
   return status === 'fulfilled'
 }
 
-test('a call stops if its client has gone, unless it has submitted its command', async () => {
+test('a call stops when its client disconnects, unless it already submitted its command', async () => {
   for (const [name, wait] of Object.entries(callWaits)) {
-    is(await continuesAlone(callWaits.read, wait), false, name)
-    if (name !== 'submit') is(await continuesAlone(callWaits.submit, wait), true, name)
+    is(await survivesDisconnect(callWaits.read, wait), false, name)
+    if (name !== 'submit') is(await survivesDisconnect(callWaits.submit, wait), true, name)
   }
 })
 

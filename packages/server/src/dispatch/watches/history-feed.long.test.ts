@@ -1,4 +1,4 @@
-// Watches and events through `connect`, while connections and nodes fail.
+// Tests watches and events through `connect`, while connections and nodes fail.
 
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
@@ -50,12 +50,12 @@ async function take<T>(items: AsyncIterator<T>, count: number): Promise<T[]> {
 const takeChanges = async <T>(lists: AsyncIterator<readonly T[]>, count: number): Promise<T[]> =>
   (await take(lists, count)).flat()
 
-/** The client notices this only when its caller asks for the next item. */
+/** Drops all connections. The client only notices when its caller asks for the next item. */
 function disconnect({ nodes }: Group): void {
   for (const { app } of nodes) app.server.closeAllConnections()
 }
 
-test('a watch yields the current rows and then their changes. Those that it has missed come in one list', async ({
+test('a watch yields the current rows and then their changes, with missed changes in one batch', async ({
   group,
   client,
   submit,
@@ -74,11 +74,7 @@ test('a watch yields the current rows and then their changes. Those that it has 
   ])
 })
 
-test('a watch of a value yields only values that differ, also after it has resumed', async ({
-  group,
-  client,
-  submit,
-}) => {
+test('a value watch yields only changed values, even after it resumes', async ({ group, client, submit }) => {
   const watch = client.watch.keys('a')
 
   equal(await take(watch, 1), [[]])
@@ -97,6 +93,7 @@ test('if no node has the missed entries, the watch says so, and yields the misse
   let restarts = 0
   const watch = client.watch.notes(undefined, { onStartOver: () => restarts++ })
   await take(watch, 1)
+
   disconnect(group)
   await submit.remove('b')
   for (let left = entriesMax; left > 0; left--) await submit.count()
@@ -113,10 +110,10 @@ test('if no node has the missed entries, the watch says so, and yields the misse
   )
 })
 
-test('events pass over a node with a shorter history', async ({ group, client, submit }) => {
+test('an event stream skips a node whose history is too short', async ({ group, client, submit }) => {
   const events = client.events()
-
   await events.start()
+
   disconnect(group)
   await submit.put({ key: 'a', value: 2 })
   Object.defineProperty(group.node(2).replica, 'history', {
@@ -126,7 +123,7 @@ test('events pass over a node with a shorter history', async ({ group, client, s
   equal(await take(events, 1), [{ put: 'a' }])
 })
 
-test('a position means nothing in another group, even if that has an entry with its index', async ({
+test('a position is invalid in another group, even if that group has an entry with the same index', async ({
   group,
   client,
   submit,
@@ -135,6 +132,7 @@ test('a position means nothing in another group, even if that has an entry with 
   let restarts = 0
   const watch = client.watch.notes(undefined, { onStartOver: () => restarts++ })
   await take(watch, 1)
+
   for (const nodeid of [1, 2, 3]) await group.crash(nodeid)
   await Promise.all([1, 2, 3].map((nodeid) => group.restart(nodeid)))
   for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
@@ -155,8 +153,8 @@ test('a position means nothing in another group, even if that has an entry with 
 
 test('events resume without a gap, or else the iteration fails', async ({ group, client, submit }) => {
   const events = client.events()
-
   await events.start()
+
   disconnect(group)
   for (const key of ['a', 'b']) await submit.put({ key, value: 1 })
   equal(await take(events, 2), [{ put: 'a' }, { put: 'b' }])
@@ -166,7 +164,7 @@ test('events resume without a gap, or else the iteration fails', async ({ group,
   is(await events.next().catch(({ code }) => code), 'too-old')
 })
 
-test('a watch whose function throws ends with an error, and the node continues', async ({
+test('a watch whose function throws fails with an error, and the node keeps running', async ({
   client,
   submit,
 }) => {
@@ -178,6 +176,7 @@ test('a watch whose function throws ends with an error, and the node continues',
   const error = await watch.next().catch((error) => error)
   ok(error instanceof ServiceError)
   is(error.code, 'query-failed')
+
   is(
     await client.watch
       .eventual()
@@ -190,8 +189,11 @@ test('a watch whose function throws ends with an error, and the node continues',
 
 test('a large table arrives in parts', async ({ client, submit }) => {
   await Promise.all(
-    Array.from({ length: 300 }, (_, at) => submit.put({ key: `${1000 + at}`, value: 'x'.repeat(1000) })),
+    Array.from({ length: 300 }, (_, index) =>
+      submit.put({ key: `${1000 + index}`, value: 'x'.repeat(1000) }),
+    ),
   )
+
   const changes = await takeChanges(client.watch.notes(), 1)
 
   equal(
@@ -200,11 +202,11 @@ test('a large table arrives in parts', async ({ client, submit }) => {
   )
 })
 
-test('a signal ends a watch', async ({ client }) => {
+test('an abort signal cancels a watch', async ({ client }) => {
   const stop = new AbortController()
   const watch = client.watch.keys('', { signal: stop.signal })
-
   await take(watch, 1)
+
   const waiting = watch.next()
   stop.abort('enough')
 

@@ -1,4 +1,5 @@
-// Watches of rows and values that depend on their input and their caller, and what waiting calls keep alive.
+// Tests watches of rows and values that depend on their input and caller, and the memory that waiting calls
+// retain.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { type Change, connect } from '@quorate/client'
@@ -48,10 +49,10 @@ const machine = defineMachine({
   },
 })
 
-/** The inputs with which a function of the service has run. */
+/** The inputs that the service's functions were called with. */
 const evaluated: string[] = []
 
-function note(input: string): string {
+function record(input: string): string {
   evaluated.push(input)
   return input
 }
@@ -64,7 +65,7 @@ const service = defineService({
   commands: {
     set: { role: 'client', inputBytesMax: 2 ** 20 },
     choose: 'client',
-    take: { role: 'client', retry: { on: 'missing', when: ({ flags }, key) => flags.has(note(key)) } },
+    take: { role: 'client', retry: { on: 'missing', when: ({ flags }, key) => flags.has(record(key)) } },
   },
   queries: {
     ofNode: define.query({
@@ -72,7 +73,7 @@ const service = defineService({
       waits: true,
       input: z.string(),
       result: z.boolean(),
-      run: (key, call) => call.until(() => call.node.state.flags.has(note(key)), Boolean),
+      run: (key, call) => call.until(() => call.node.state.flags.has(record(key)), Boolean),
     }),
     table: define.query({
       role: 'reader',
@@ -83,13 +84,13 @@ const service = defineService({
         (
           await call.until(
             ({ flags }) => flags,
-            (flags) => flags.has(note(key)),
+            (flags) => flags.has(record(key)),
           )
         ).size,
     }),
   },
   watches: {
-    prefix: query(z.string(), ({ flags }, prefix) => flags.prefix(note(prefix))),
+    prefix: query(z.string(), ({ flags }, prefix) => flags.prefix(record(prefix))),
     range: ({ flags }) => flags.range({ from: 'r/2', below: 'r/4' }),
     owned: query(z.string(), ({ flags }, owner) => flags.where('owner', owner), {
       result: flag.pick({ text: true }),
@@ -159,7 +160,7 @@ const row = (text: string, owner = '') => ({ owner, text })
 
 const read = async <T>(stream: AsyncIterator<T, void>): Promise<T> => (await stream.next()).value as T
 
-const show = (changes: readonly Change<{ text: string }>[]): string =>
+const formatChanges = (changes: readonly Change<{ text: string }>[]): string =>
   changes.map(({ key, after }) => `${key}=${after?.text ?? '-'}`).join(' ')
 
 test('a watch gets the rows of its prefix or range, and then only their changes', async ({
@@ -171,11 +172,14 @@ test('a watch gets the rows of its prefix or range, and then only their changes'
   await submit.set({ 'r/1': row('a'), 'r/2': row('b'), 'r/30': row('c'), 'r/4': row('d') })
   const prefix = client.watch.prefix('r/3')
   const range = client.watch.range()
-  equal([show(await read(prefix)), show(await read(range))], ['r/30=c', 'r/2=b r/30=c'])
+  equal([formatChanges(await read(prefix)), formatChanges(await read(range))], ['r/30=c', 'r/2=b r/30=c'])
 
   await submit.set({ 'r/1': null, 'r/2': row('b'), 'r/4': row('e') })
   await submit.set({ 'r/2': null, 'r/30': null, 'r/31': row('f'), 'r/5': row('g') })
-  equal([show(await read(prefix)), show(await read(range))], ['r/30=- r/31=f', 'r/2=- r/30=- r/31=f'])
+  equal(
+    [formatChanges(await read(prefix)), formatChanges(await read(range))],
+    ['r/30=- r/31=f', 'r/2=- r/30=- r/31=f'],
+  )
 })
 
 test('a row that moves in an index leaves one watch, and enters another', async ({ group, submit }) => {
@@ -187,7 +191,7 @@ test('a row that moves in an index leaves one watch, and enters another', async 
   equal([await read(ann), await read(bob)], [[{ key: 'seat', after: { text: 'a' } }], []])
 
   await submit.set({ seat: row('b', 'bob') })
-  equal([show(await read(ann)), show(await read(bob))], ['seat=-', 'seat=b'])
+  equal([formatChanges(await read(ann)), formatChanges(await read(bob))], ['seat=-', 'seat=b'])
 })
 
 test('a watch starts over if the state changes its selection', async ({ group, submit }) => {
@@ -197,10 +201,10 @@ test('a watch starts over if the state changes its selection', async ({ group, s
   await submit.choose('c/1')
   let restarts = 0
   const watch = client.watch.chosen(undefined, { onStartOver: () => restarts++ })
-  is(show(await read(watch)), 'c/1=a')
+  is(formatChanges(await read(watch)), 'c/1=a')
 
   await submit.choose('c/2')
-  equal([show(await read(watch)), restarts], ['c/1=- c/2=b', 1])
+  equal([formatChanges(await read(watch)), restarts], ['c/1=- c/2=b', 1])
 })
 
 test('rows with a limit cannot be watched', async ({ group }) => {
@@ -215,20 +219,20 @@ test('rows with a limit cannot be watched', async ({ group }) => {
   match(error.message, 'Remove the limit')
 })
 
-test('a watch cannot switch between rows and a value, but between rows and none', async ({
+test('a watch can switch between rows and no rows, but not between rows and a value', async ({
   group,
   submit,
 }) => {
   await using client = open(group)
-
   await submit.set({ 's/1': row('a') })
   const sometimes = client.watch.sometimes()
   const orNone = client.watch.orNone()
   await Promise.all([read(sometimes), read(orNone)])
+
   await submit.choose('nothing')
 
   match((await sometimes.next().catch((error) => error)).message, "range({ below: '' })")
-  is(show(await read(orNone)), 's/1=-')
+  is(formatChanges(await read(orNone)), 's/1=-')
 })
 
 test('a function that reads node.state instead of its argument misses no change', async ({
@@ -237,11 +241,11 @@ test('a function that reads node.state instead of its argument misses no change'
 }) => {
   await using client = open(group)
   const rows = client.live.ofNode('n/')
-
   rows.subscribe(() => {})
   await client.sync()
   const found = client.query.ofNode('n/1', { holdMs: 50_000 })
   await waitUntil(() => evaluated.includes('n/1'))
+
   await submit.set({ 'n/1': row('a') })
   await waitUntil(() => rows.getSnapshot().value?.has('n/1') === true, 'the watch has the row')
 
@@ -262,7 +266,7 @@ async function resume(group: Group, name: string, token: string, position?: stri
   return { events: events.map(([, name, last]) => last ?? name), position: /id: (\S+)/.exec(text)?.[1] }
 }
 
-test('a watch that resumes for a caller with other claims shows the data of these', async ({
+test('a watch that resumes with different claims shows the data for the new claims', async ({
   group,
   submit,
 }) => {
@@ -284,14 +288,14 @@ test('show reshapes rows, and hides all changes that the caller cannot see', asy
 
   await submit.set({ 'shown/1': row('a', 'ann'), 'shown/2': row('b', 'bob'), 'shown/3': row('c', 'bob') })
   const watch = client.watch.shown()
-  is(show(await read(watch)), 'shown/1=A')
+  is(formatChanges(await read(watch)), 'shown/1=A')
 
   await submit.set({ 'shown/1': row('A', 'ann'), 'shown/2': row('d', 'bob'), 'shown/3': null })
   await submit.set({ 'shown/2': row('d', 'ann') })
-  is(show(await read(watch)), 'shown/2=D')
+  is(formatChanges(await read(watch)), 'shown/2=D')
 
   await submit.set({ 'shown/1': row('A', 'bob'), 'shown/2': null })
-  is(show(await read(watch)), 'shown/1=- shown/2=-')
+  is(formatChanges(await read(watch)), 'shown/1=- shown/2=-')
 })
 
 test('shown rows resume for the same caller, and start over for another', async ({ group, submit }) => {
@@ -303,31 +307,31 @@ test('shown rows resume for the same caller, and start over for another', async 
   equal((await resume(group, 'shown', 'beta', position)).events, ['start-over', 'B'])
 })
 
-test('show may read other rows, but only if they change together with its own', async ({ group, submit }) => {
+test('show may read other rows, but only if they change together with the watched row', async ({
+  group,
+  submit,
+}) => {
   await using client = open(group)
 
   await submit.set({ 'joined/1': row('1'), 'details/joined/1': row('a') })
   const watch = client.watch.joined()
-  is(show(await read(watch)), 'joined/1=a')
+  is(formatChanges(await read(watch)), 'joined/1=a')
 
   await submit.set({ 'joined/1': row('2'), 'details/joined/1': row('b') })
-  is(show(await read(watch)), 'joined/1=b')
+  is(formatChanges(await read(watch)), 'joined/1=b')
 
   await submit.set({ 'details/joined/1': row('c') })
   match((await watch.next().catch((error) => error)).message, 'change the row, too')
 })
 
-test('an entry wakes only the watches and the blocking commands that it concerns', async ({
-  group,
-  submit,
-}) => {
+test('an entry wakes only the watches and blocking commands that it affects', async ({ group, submit }) => {
   await using client = open(group)
   const quiet = client.watch.prefix('quiet/')
   const busy = client.watch.prefix('busy/')
-
   await Promise.all([read(quiet), read(busy)])
   const taken = client.submit.take('task', { holdMs: 50_000 })
   await waitUntil(() => evaluated.includes('task'))
+
   evaluated.length = 0
   await submit.choose('anything')
   await submit.set({ 'busy/1': row('a') })
@@ -342,12 +346,15 @@ test('an entry wakes only the watches and the blocking commands that it concerns
 /** Fills a prefix with far more than a node sends to a client that does not read. */
 async function fill(submit: Group['nodes'][number]['replica']['submit'], prefix: string, text: string) {
   for (const part of [1, 2, 3, 4]) {
-    const rows = Array.from({ length: 50 }, (_, at) => [`${prefix}${part}${at}`, row(text.padEnd(6_000))])
+    const rows = Array.from({ length: 50 }, (_, index) => [
+      `${prefix}${part}${index}`,
+      row(text.padEnd(6_000)),
+    ])
     await submit.set(Object.fromEntries(rows))
   }
 }
 
-test('a slow reader gets a consistent first list, even if that takes longer than the history lasts', async ({
+test('a slow reader gets a consistent initial list, even if the history is trimmed meanwhile', async ({
   group,
   submit,
 }) => {
@@ -358,6 +365,7 @@ test('a slow reader gets a consistent first list, even if that takes longer than
   body.on('data', (part) => {
     text += part
   })
+
   let round = 0
   const isComplete = (): boolean => text.includes('event: position')
   const roundBytes = 80_000
@@ -401,13 +409,14 @@ test('no stalled stream or waiting call keeps an old state alive', async ({ grou
   const options = { holdMs: 50_000 }
   const waiting = [client.submit.take('never', options), client.query.table('never either', options)]
   await waitUntil(() => ['never', 'never either'].every((key) => evaluated.includes(key)))
-  const oldRows = Array.from(replica.state.flags.prefix('pinned/'), ([, each]) => new WeakRef(each))
+
+  const oldRows = Array.from(replica.state.flags.prefix('pinned/'), ([, oldRow]) => new WeakRef(oldRow))
   await fill(submit, 'pinned/', 'new')
   for (let left = 2 * entriesMax; left > 0; left--) await submit.choose(`${left}`)
   await turn()
   collectGarbage()
 
-  is(oldRows.filter((each) => each.deref()).length, 0)
+  is(oldRows.filter((ref) => ref.deref()).length, 0)
 
   await submit.set({ never: row(''), 'never either': row('') })
   await Promise.all(waiting)

@@ -1,4 +1,4 @@
-// The events that the users of a service get.
+// Tests which events a service's users receive.
 
 import { Readable } from 'node:stream'
 import { declareEvents, defineMachine } from '@quorate/core'
@@ -28,8 +28,8 @@ const selective = defineService({
 const options = { log: null, limits: patientLimits, insecure: false }
 
 /**
- * Replays the events after a position, in each way that a node offers. Returns the events up to `end`, or the
- * status.
+ * Replays the events after a position over GET, POST and a WebSocket. For each, returns the events up to
+ * `end`, or the error status.
  */
 async function replay(url: string, token: string, position: string): Promise<(string | number)[]> {
   using socket = await RawSocket.open(url)
@@ -39,11 +39,15 @@ async function replay(url: string, token: string, position: string): Promise<(st
     return { status, body: Readable.from(body ?? [], { objectMode: false }) }
   }
 
-  const ways = [overHttp('GET'), overHttp('POST'), socket.begin('/events', { token, options: { position } })]
+  const responses = [
+    overHttp('GET'),
+    overHttp('POST'),
+    socket.begin('/events', { token, options: { position } }),
+  ]
 
   return await Promise.all(
-    ways.map(async (way) => {
-      const { status, body } = await way
+    responses.map(async (response) => {
+      const { status, body } = await response
       let text = ''
       for await (const part of body) {
         text += part
@@ -69,8 +73,9 @@ test('a user gets only the events that userEvents selects, and none without it',
 
     for (const events of [['user:bob'], ['user:ann', 'truthy'], ['end']]) await replica.submit.emit(events)
 
-    for (const found of await replay(group.url(1), 'ann', position)) equal(found, expected)
-    for (const found of await replay(group.url(1), token, position)) is(found, 'user:bob user:ann truthy end')
+    for (const received of await replay(group.url(1), 'ann', position)) equal(received, expected)
+    for (const received of await replay(group.url(1), token, position))
+      is(received, 'user:bob user:ann truthy end')
   }
 })
 

@@ -1,4 +1,4 @@
-// A simulation whose only command is rejected in all runs but that of seed 2.
+// A simulation whose only command is rejected with every seed except 2.
 
 import { defineMachine, Rejection } from '@quorate/core'
 import { simulate } from '../replicas/simulate.ts'

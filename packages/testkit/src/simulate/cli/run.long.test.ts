@@ -1,4 +1,4 @@
-// Tests the program `quorate-simulate`.
+// Tests the `quorate-simulate` CLI.
 
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -6,17 +6,23 @@ import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { hangLimitMs } from '../../cluster/wait.ts'
 
-const file = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
+const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 
-function call(...args: string[]) {
-  return spawnSync(process.execPath, [...process.execArgv, file('main.ts'), ...args], {
+function runCli(...args: string[]) {
+  return spawnSync(process.execPath, [...process.execArgv, resolvePath('main.ts'), ...args], {
     encoding: 'utf8',
     timeout: hangLimitMs,
   })
 }
 
-test('quorate-simulate plays seeds until one fails, and prints the option that plays the failed seed again', () => {
-  const { status, stdout } = call(file('late-failure.test-support.ts'), '--from', '19', '--jobs', '1')
+test('quorate-simulate plays seeds until one fails, and prints how to replay that seed', () => {
+  const { status, stdout } = runCli(
+    resolvePath('late-failure.test-support.ts'),
+    '--from',
+    '19',
+    '--jobs',
+    '1',
+  )
 
   is(status, 1)
   match(stdout, /^Commands +[1-9]/)
@@ -25,7 +31,8 @@ test('quorate-simulate plays seeds until one fails, and prints the option that p
 })
 
 test('--seed plays one seed', () => {
-  const { status, stdout } = call(file('late-failure.test-support.ts'), '--seed', '3')
+  const { status, stdout } = runCli(resolvePath('late-failure.test-support.ts'), '--seed', '3')
+
   is(status, 0)
   match(
     stdout,
@@ -33,8 +40,9 @@ test('--seed plays one seed', () => {
   )
 })
 
-test('a command must succeed in one of the seeds, and not in each', () => {
-  const play = (seeds: string) => call(file('late-success.test-support.ts'), '--seeds', seeds, '--jobs', '1')
+test('a command must succeed in at least one seed, but not in every seed', () => {
+  const play = (seeds: string) =>
+    runCli(resolvePath('late-success.test-support.ts'), '--seeds', seeds, '--jobs', '1')
 
   is(play('3').status, 0)
 
@@ -44,12 +52,12 @@ test('a command must succeed in one of the seeds, and not in each', () => {
 })
 
 test('--verbose prints how often each kind of event occurred', () => {
-  const { stdout } = call(file('late-failure.test-support.ts'), '--seed', '3', '--verbose')
+  const { stdout } = runCli(resolvePath('late-failure.test-support.ts'), '--seed', '3', '--verbose')
   match(stdout, /\n +\d+ {2}epoch adopted\n/)
 })
 
-test('a file without a simulation is refused with one message', () => {
-  const { status, stdout, stderr } = call(file('run.ts'), '--jobs', '2')
+test('a file without a simulation is rejected with a single message', () => {
+  const { status, stdout, stderr } = runCli(resolvePath('run.ts'), '--jobs', '2')
 
   is(status, 2)
   is(stdout, '')
@@ -57,9 +65,9 @@ test('a file without a simulation is refused with one message', () => {
   match(stderr, /^The default export of \S+run\.ts must be a function .*\nSee quorate-simulate --help\.\n$/m)
 })
 
-test('if a worker process exits, the program ends, and the other workers play no further seeds', () => {
-  const { status, stderr } = call(
-    file('exiting-worker.test-support.ts'),
+test('if a worker process exits, the CLI fails, and the other workers play no further seeds', () => {
+  const { status, stderr } = runCli(
+    resolvePath('exiting-worker.test-support.ts'),
     '--seeds',
     '1000000000',
     '--jobs',
@@ -71,13 +79,13 @@ test('if a worker process exits, the program ends, and the other workers play no
 })
 
 test('if a worker process is killed, the message names the signal', () => {
-  const { status, stderr } = call(file('exiting-worker.test-support.ts'), '--seed', '0')
+  const { status, stderr } = runCli(resolvePath('exiting-worker.test-support.ts'), '--seed', '0')
   is(status, 1)
   match(stderr, 'A simulation worker was killed by SIGKILL.')
 })
 
-test('--seed and --jobs together are refused', () => {
-  const { status, stderr } = call(file('late-failure.test-support.ts'), '--seed', '1', '--jobs', '2')
+test('--seed cannot be combined with --jobs', () => {
+  const { status, stderr } = runCli(resolvePath('late-failure.test-support.ts'), '--seed', '1', '--jobs', '2')
   is(status, 2)
   match(stderr, "option '--seed <s>' cannot be used with option '--jobs <j>'")
 })

@@ -1,4 +1,4 @@
-// Tests can act as callers. A simulation in which a command is always denied must not pass.
+// Tests that simulated clients can act as callers, and that a simulation fails if a command is always denied.
 
 import { Rejection } from '@quorate/core'
 import { defineMachine } from '@quorate/core/internal/simulation'
@@ -82,6 +82,7 @@ test('the successes of the previous version do not hide that a command now alway
       previous: { client: ({ as }) => as(ann).submit('add', 1) },
       client: ({ as }) => as(ann).submit('add', 1),
     })
+
   throws(play, /never succeeded: 'add' \(\d+ calls\)\./)
 })
 

@@ -46,26 +46,27 @@ function commands(first: number, lowest = 1, session = 1): EntryBody {
 }
 
 /** Returns which commands were applied at which index. */
-function appliedBy(bodies: readonly EntryBody[]): string[] {
+function listApplied(bodies: readonly EntryBody[]): string[] {
   const reported: string[] = []
   const state = new ObservedState(machine, ({ index, responses }) =>
     reported.push(...responses.map(({ number }) => `${number} at ${index}`)),
   )
-  for (const [place, body] of [view, ...bodies].entries()) state.apply(place + 1, body, other)
+
+  for (const [offset, body] of [view, ...bodies].entries()) state.apply(offset + 1, body, other)
   return reported
 }
 
 test('each command is reported once, even if it comes from another replica', () => {
-  assert.equal(appliedBy([commands(1), commands(3)]), ['1 at 2', '2 at 2', '3 at 3', '4 at 3'])
+  assert.equal(listApplied([commands(1), commands(3)]), ['1 at 2', '2 at 2', '3 at 3', '4 at 3'])
 })
 
 test('a repeated command is not reported again, even if the entry also has a new one', () => {
-  assert.equal(appliedBy([commands(1), commands(1), commands(2)]), ['1 at 2', '2 at 2', '3 at 4'])
+  assert.equal(listApplied([commands(1), commands(1), commands(2)]), ['1 at 2', '2 at 2', '3 at 4'])
 })
 
-test('commands that follow a gap, were answered before, or belong to an unknown session are not reported', () => {
-  assert.equal(appliedBy([commands(2), commands(1, 1, 7)]), [])
-  assert.equal(appliedBy([commands(1), commands(3, 3), commands(1)]), [
+test('commands that follow a gap, already got a response, or belong to an unknown session are not reported', () => {
+  assert.equal(listApplied([commands(2), commands(1, 1, 7)]), [])
+  assert.equal(listApplied([commands(1), commands(3, 3), commands(1)]), [
     '1 at 2',
     '2 at 2',
     '3 at 3',
@@ -88,8 +89,8 @@ test('each entry at which timers fire is reported once', () => {
   })
   const tick = (timeMs: number): EntryBody => ({ type: 'tick', timeMs })
 
-  for (const [place, body] of [view, commands(1), tick(1000), tick(1001), tick(1002)].entries()) {
-    state.apply(place + 1, body, other)
+  for (const [offset, body] of [view, commands(1), tick(1000), tick(1001), tick(1002)].entries()) {
+    state.apply(offset + 1, body, other)
   }
 
   assert.equal(reported, [4])

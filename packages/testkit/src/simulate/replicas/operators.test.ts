@@ -15,16 +15,16 @@ import { testMachine } from './test-machine.ts'
 
 const attempts = 100
 
-function scene(seed: number): { readonly group: Group; readonly replicas: readonly [Replica, Replica] } {
+function startGroup(seed: number): { readonly group: Group; readonly replicas: readonly [Replica, Replica] } {
   const setting = drawSetting(seed, { nodes: 3, standbys: 0, learners: 0, strangers: 0 })
-  const group = new Group(testMachine, setting, (each) => new TestWorkload(each, seed))
+  const group = new Group(testMachine, setting, (owner) => new TestWorkload(owner, seed))
   return { group, replicas: [startIdleReplica(1, group), startIdleReplica(2, group)] }
 }
 
 const boundsOf = ({ state }: Replica) => ({ ...state.limits, ...state.timeouts })
 
-test('tuning changes the limits of one replica, and the others keep theirs', () => {
-  const { group, replicas } = scene(1)
+test('tuning changes the limits of only one replica', () => {
+  const { group, replicas } = startGroup(1)
   const [tuned, other] = replicas
   const before = replicas.map(boundsOf)
 
@@ -36,7 +36,7 @@ test('tuning changes the limits of one replica, and the others keep theirs', () 
 })
 
 test('`tune` changes every limit and timeout that the protocol uses and `replica.admin.tune` accepts', () => {
-  const { group, replicas } = scene(1)
+  const { group, replicas } = startGroup(1)
   const [tuned] = replicas
   const seen = new Map(Object.entries(boundsOf(tuned)).map(([name, value]) => [name, new Set([value])]))
 
@@ -60,7 +60,7 @@ test('`tune` changes every limit and timeout that the protocol uses and `replica
 
 test('a tuned backlog has room for the uncommitted entries of all replicas, and every value is above 0', () => {
   for (let seed = 0; seed < attempts; seed++) {
-    const { group, replicas } = scene(seed)
+    const { group, replicas } = startGroup(seed)
     const [tuned] = replicas
 
     for (let attempt = 0; attempt < 10; attempt++) {
@@ -77,7 +77,7 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
 })
 
 test('a replica is not tuned before it has received its first event', () => {
-  const { group } = scene(1)
+  const { group } = startGroup(1)
 
   tune(group, undefined, new Random(1))
   tune(group, Replica.start(createIdleContext(3), group), new Random(1))
@@ -86,7 +86,7 @@ test('a replica is not tuned before it has received its first event', () => {
 })
 
 test('each process draws its own chunk sizes', () => {
-  const { setting } = scene(1).group
+  const { setting } = startGroup(1).group
 
   const drawn = Array.from(
     { length: attempts },

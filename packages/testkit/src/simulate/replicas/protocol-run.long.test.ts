@@ -52,12 +52,12 @@ test(`${seeds} seeds reach every kind of event`, () => {
   assert.ok(tunedRuns > seeds / 3, `only ${tunedRuns} runs tuned a replica's limits or timeouts`)
 })
 
-test('a seeded fault is noticed, and the run that shows it is shrunk', async () => {
+test('a seeded fault is detected, and the failing run is shrunk', async () => {
   const { Loop } = await importFaulty('commit-on-own-delivery', 'replica/loop/loop.ts')
   const options = { nodes: 3, steps: 1500, Loop }
 
-  const seed = Array.from({ length: 50 }, (_, place) => place + 1).find(
-    (each) => playProtocol({ ...options, seed: each }).violation !== undefined,
+  const seed = Array.from({ length: 50 }, (_, index) => index + 1).find(
+    (candidate) => playProtocol({ ...options, seed: candidate }).violation !== undefined,
   )
   assert.is.not(seed, undefined)
 

@@ -22,7 +22,6 @@ test('no invariant is violated if a node that once had a wrong configuration is 
 test('a seed always gives the same run', () => {
   for (let seed = 1; seed <= 3; seed++) {
     const first = playProtocol({ seed })
-
     const second = playProtocol({ seed })
 
     assert.is(second.digest, first.digest, `Seed ${seed}`)

@@ -18,7 +18,7 @@ const v1 = defineMachine({
   },
 })
 
-/** Has another state and another input, and lacks the timer. */
+/** Version 2 changes the shape of the state and of the input, and drops the timer. */
 const defineV2 = (convert: (value: number) => number) =>
   defineMachine({
     name: 'counter',
@@ -38,6 +38,7 @@ const model: SimulatedModel = {
   initial: 0,
   step(value: number, request, output) {
     if ('read' in request) return { ok: output === value, state: value }
+
     const sum =
       value + (request.version === 1 ? (request.input as number) : (request.input as { by: number }).by)
     return { ok: output === unknownOutput || output === sum, state: sum }
@@ -67,7 +68,7 @@ const play = (machine: ReturnType<typeof defineV2>, options: object = {}) =>
     ...options,
   })
 
-const sound = defineV2((value) => value)
+const correct = defineV2((value) => value)
 
 function assertFails(run: () => unknown, violation: RegExp): void {
   assert.throws(run, (error: unknown) => {
@@ -78,7 +79,7 @@ function assertFails(run: () => unknown, violation: RegExp): void {
 }
 
 test('a correct upgrade passes, although requests are in flight at the switch', () => {
-  const { events } = play(sound, { seeds: 20 })
+  const { events } = play(correct, { seeds: 20 })
   assert.ok((events['version raised by an entry'] ?? 0) >= 10)
   assert.ok((events['rejected for its version'] ?? 0) > 0)
 })
@@ -115,7 +116,7 @@ test('a migrate that throws fails the first seed', () => {
   )
 })
 
-test('runs without an upgrade begin with the newest version', () => {
+test('runs without an upgrade start with the newest version', () => {
   assert.is(play(throwing, { steps: 200, upgrade: false }).events['build replaced'], 0)
   assert.is(play(throwing, { steps: 200, seed: 2 }).events['build replaced'], 0)
 })
@@ -135,30 +136,31 @@ test('a pending timer that the new version lacks fails', () => {
   const reminding: typeof previous = {
     client: ({ submit, waiting }) => waiting > 0 || submit('remindLater', 1e9),
   }
+
   assertFails(
-    () => play(sound, { steps: 400, previous: reminding }),
+    () => play(correct, { steps: 400, previous: reminding }),
     /^upgrade: .*the pending timer 'later' needs timers\.remind/,
   )
 })
 
 test('an upgrade that never happens fails', () => {
-  const alone = { nodes: 1, learners: 0, steps: 0 }
+  const singleNode = { nodes: 1, learners: 0, steps: 0 }
   assertFails(
-    () => play(sound, { ...alone, disks: false }),
+    () => play(correct, { ...singleNode, disks: false }),
     /^upgrade: the group never switched to version 2, and still runs version 1/,
   )
-  assert.ok(play(sound, alone).events['build replaced'])
+  assert.ok(play(correct, singleNode).events['build replaced'])
 })
 
-test('wrong options of an upgrade are refused', () => {
+test('invalid upgrade options are rejected', () => {
   assert.throws(
-    () => play(sound, { previous: undefined }),
+    () => play(correct, { previous: undefined }),
     /previous is missing.*Give previous: \{ client \}/,
   )
-  assert.throws(() => play(sound, { previous: {} }), /previous\.client must be a function/)
-  assert.throws(() => play(sound, { previous: { ...previous, model } }), /there is no previous\.model/)
+  assert.throws(() => play(correct, { previous: {} }), /previous\.client must be a function/)
+  assert.throws(() => play(correct, { previous: { ...previous, model } }), /there is no previous\.model/)
   assert.throws(
-    () => play(sound, { previous: { ...previous, previous } }),
+    () => play(correct, { previous: { ...previous, previous } }),
     /version 1 of the machine has no previous/,
   )
   assert.throws(

@@ -24,7 +24,7 @@ const counter = defineMachine({
 })
 
 /** A machine whose state also depends on a variable outside of it, so that replicas get different states. */
-function strayMachine() {
+function defineImpureMachine() {
   let calls = 0
   return defineMachine({
     name: 'stray',
@@ -58,8 +58,7 @@ const client: Options['client'] = ({ submit, read, random, waiting }) => {
 }
 
 /**
- * The client from the README, but a read is wrong with probability `1 / wrongOneIn`. If `wrongOneIn` is 0,
- * none is.
+ * The client from the README, except that one in `wrongOneIn` reads is wrong. With 0, all reads are correct.
  */
 function readsAndAdds(wrongOneIn: number): Options['client'] {
   return ({ submit, read, random, waiting }) => {
@@ -69,7 +68,7 @@ function readsAndAdds(wrongOneIn: number): Options['client'] {
   }
 }
 
-function failureOf(run: () => unknown): SimulationFailure {
+function catchFailure(run: () => unknown): SimulationFailure {
   try {
     run()
   } catch (error) {
@@ -92,30 +91,31 @@ test('a correct machine passes, and its operations are linearizable', () => {
 test('a machine that does not follow its model fails', () => {
   const model = { ...counterModel, initial: 1 }
 
-  const { violation } = failureOf(() => simulate(counter, { seeds: 10, steps: 400, nodes: 3, client, model }))
+  const { violation } = catchFailure(() =>
+    simulate(counter, { seeds: 10, steps: 400, nodes: 3, client, model }),
+  )
 
   assert.match(violation, /^I6: the model does not allow the history/)
 })
 
-/**
- * With each of these seeds, dozens of reads are answered. A read without an answer cannot violate the model.
- */
+// Each of these seeds completes dozens of reads, which matters because only a completed read can violate the
+// model.
 for (const seed of [3, 9]) {
-  test(`a run with seed ${seed} fails if the model refuses every read`, () => {
+  test(`a run with seed ${seed} fails if the model rejects every read`, () => {
     const step: SimulatedModel['step'] = (value, input, output) =>
       'read' in input ? { ok: false, state: value } : counterModel.step(value, input, output)
 
     const run = () => simulate(counter, { seed, client: readsAndAdds(0), model: { ...counterModel, step } })
 
     assert.match(
-      failureOf(run).violation,
+      catchFailure(run).violation,
       /in which this result is impossible:\n +✗ client \d: { read: 'value' } → \d+/,
     )
   })
 
   test(`a run with seed ${seed} fails if one in ten reads is wrong`, () => {
     const run = () => simulate(counter, { seed, client: readsAndAdds(10), model: counterModel })
-    assert.match(failureOf(run).violation, /^I6: the model does not allow the history/)
+    assert.match(catchFailure(run).violation, /^I6: the model does not allow the history/)
   })
 }
 
@@ -134,12 +134,12 @@ test('a machine that reads the clock fails, and the error says so', () => {
 
   const run = () => simulate(clock, { seeds: 3, steps: 400, nodes: 3, client })
 
-  assert.match(failureOf(run).violation, /^machine: 'add' failed at entry .*Date\.now in a reducer/)
+  assert.match(catchFailure(run).violation, /^machine: 'add' failed at entry .*Date\.now in a reducer/)
 })
 
 test('a machine whose state depends on more than the log fails', () => {
-  const run = () => simulate(strayMachine(), { seeds: 10, steps: 800, nodes: 3, client })
-  assert.match(failureOf(run).violation, /^I3/)
+  const run = () => simulate(defineImpureMachine(), { seeds: 10, steps: 800, nodes: 3, client })
+  assert.match(catchFailure(run).violation, /^I3/)
 })
 
 test("a violation of the caller's invariant is shrunk to a plan that fails again", () => {
@@ -151,26 +151,26 @@ test("a violation of the caller's invariant is shrunk to a plan that fails again
     invariant: (replicas) => (replicas.some(({ state }) => state.value > 40) ? 'more than 40' : undefined),
   }
 
-  const { seed, plan, violation, message } = failureOf(() => simulate(counter, options))
+  const { seed, plan, violation, message } = catchFailure(() => simulate(counter, options))
 
   assert.is(violation, 'your invariant: more than 40')
   assert.match(message, `seed: ${seed}`)
   assert.ok(plan.steps.length < 600)
   assert.match(message, /node \d +add\(\d+\) → (4[1-9]|[5-9]\d)\n +value: \d+ → \d+\n\nPlay it again/)
-  assert.is(failureOf(() => simulate(counter, { ...options, seed: seed + 1, plan })).violation, violation)
+  assert.is(catchFailure(() => simulate(counter, { ...options, seed: seed + 1, plan })).violation, violation)
 })
 
 /** `simulate` for callers without a type checker. */
-const call = simulate as (machine: unknown, options?: unknown) => unknown
+const simulateUntyped = simulate as (machine: unknown, options?: unknown) => unknown
 
-const refused = (run: () => unknown, says: RegExp): void =>
+const assertBadOption = (run: () => unknown, message: RegExp): void =>
   assert.throws(
     run,
     (error: unknown) =>
-      error instanceof QuorateError && error.code === 'BadOption' && says.test(error.message),
+      error instanceof QuorateError && error.code === 'BadOption' && message.test(error.message),
   )
 
-const mistakes: readonly [option: Record<string, unknown>, says: RegExp][] = [
+const mistakes: readonly [option: Record<string, unknown>, message: RegExp][] = [
   [{ nodes: 0 }, /nodes must be an integer of at least 1 \(got 0\)/],
   [{ nodes: -1 }, /nodes must be .* \(got -1\)/],
   [{ nodes: '3' }, /nodes must be .* \(got '3'\)/],
@@ -196,25 +196,26 @@ const mistakes: readonly [option: Record<string, unknown>, says: RegExp][] = [
   [{ faults: { queueMessagesMax: [0] } }, /faults\.queueMessagesMax\[0\] must be an integer of at least 1/],
 ]
 
-for (const [option, says] of mistakes) {
-  test(`simulate refuses the option ${JSON.stringify(option)}`, () =>
-    refused(() => call(counter, { client, ...option }), says))
+for (const [option, message] of mistakes) {
+  test(`simulate rejects the option ${JSON.stringify(option)}`, () =>
+    assertBadOption(() => simulateUntyped(counter, { client, ...option }), message))
 }
 
-test('simulate refuses a call without a machine, options or client', () => {
-  refused(() => call({}, { client }), /first argument must be a machine/)
-  refused(() => call(counter), /options are missing; give at least a client/)
-  refused(() => call(counter, { client: undefined }), /client must be a function/)
+test('simulate rejects a call without a machine, options or client', () => {
+  assertBadOption(() => simulateUntyped({}, { client }), /first argument must be a machine/)
+  assertBadOption(() => simulateUntyped(counter), /options are missing; give at least a client/)
+  assertBadOption(() => simulateUntyped(counter, { client: undefined }), /client must be a function/)
 })
 
-test('a command that the machine does not have is refused as soon as a client submits it', () => {
-  const run = () => call(counter, { client: ({ submit }: { submit(name: string): void }) => submit('nope') })
-  refused(run, /the machine has no command 'nope': define a reducer of that name/)
+test('an unknown command is rejected as soon as a client submits it', () => {
+  const run = () =>
+    simulateUntyped(counter, { client: ({ submit }: { submit(name: string): void }) => submit('nope') })
+  assertBadOption(run, /the machine has no command 'nope': define a reducer of that name/)
 })
 
 test('simulate accepts `denseFaults` as faults, and options that are `undefined`', () => {
   const options = { client, steps: 50, nodes: 1, learners: 0, disks: undefined, plan: undefined }
-  call(counter, { ...options, faults: denseFaults })
+  simulateUntyped(counter, { ...options, faults: denseFaults })
 })
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
@@ -227,7 +228,7 @@ test('a group without disks never has the policy `votequorum`, which needs them'
   }
 })
 
-test('the seed decides what the caller leaves open', () => {
+test('the seed determines the options that the caller omits', () => {
   const drawn = seeds.map((seed) => drawSetting(seed))
   assert.ok(drawn.some(({ disks }) => !disks))
   assert.ok(drawn.some(({ voters }) => voters.policy === 'votequorum'))

@@ -32,7 +32,7 @@ function assertFewStalls(run: SlowNodeRun, forMs = diskRunMs): void {
 }
 
 for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slow: 4, learners: 1 }]) {
-  testSlow('a slow disk takes part again after a view change and a restart', options, (run) => {
+  testSlow('a node with a slow disk rejoins after a view change and a restart', options, (run) => {
     run.changeView()
     run.pass(30_000)
     ok(run.replica(options.slow).state.active)
@@ -45,7 +45,7 @@ for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slo
 
 // Node 1 ranks first, so it is the coordinator.
 for (const slow of [1, 3]) {
-  testSlow('a rolling upgrade switches', { slow, upgrade: true }, (run) => {
+  testSlow('a rolling upgrade completes', { slow, upgrade: true }, (run) => {
     for (const nodeid of [1, 2, 3]) {
       run.pass(30_000)
       // While a healthy node restarts, the group needs the slow one.
@@ -59,12 +59,16 @@ for (const slow of [1, 3]) {
 
   const limits = { uncommittedEntriesMax: 2, backlogEntriesMax: 6 }
 
-  testSlow('a backlog overflows again and again', { slow, limits, delayMs: [1000, 5000] }, (run) => {
-    assertFewStalls(run)
-    ok(run.group.census.statistics.of('epoch left until the disk has caught up') >= 5)
-  })
+  testSlow(
+    'a backlog that keeps overflowing causes few stalls',
+    { slow, limits, delayMs: [1000, 5000] },
+    (run) => {
+      assertFewStalls(run)
+      ok(run.group.census.statistics.of('epoch left until the disk has caught up') >= 5)
+    },
+  )
 
-  testSlow('a process pauses again and again', { slow, part: 'process' }, (run) => {
+  testSlow('a process that keeps pausing causes few stalls', { slow, part: 'process' }, (run) => {
     run.changeView()
     assertFewStalls(run, tenMinutesMs)
   })
@@ -84,7 +88,7 @@ for (const policy of ['majority', 'votequorum'] as const) {
   const options = { slow: 1, nodes: 2, policy, delayMs: [10_000, 10_000] } as const
 
   testSlow(
-    `with ${policy}, a group commits if it needs a disk that is slower than any timeout`,
+    `with ${policy}, a group commits even if it needs a disk that is slower than any timeout`,
     options,
     (run) => {
       run.changeView()

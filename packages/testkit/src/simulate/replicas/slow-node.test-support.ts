@@ -32,7 +32,7 @@ export interface SlowNodeOptions
 }
 
 /** The client's node, which is never the slow one. */
-const healthy = 2
+const healthyNodeid = 2
 const healthySyncMs = [1, 4] as const
 const writeIntervalMs = 500
 
@@ -63,9 +63,9 @@ export class SlowNodeRun {
   /** Starts a healthy group, and then slows the node down. */
   constructor(options: SlowNodeOptions) {
     const { seed, slow, part, delayMs, limits } = options
-    const plain = { nodes: 3, policy: 'majority', standbys: 0, learners: 0, upgrade: false } as const
+    const defaults = { nodes: 3, policy: 'majority', standbys: 0, learners: 0, upgrade: false } as const
     const setting = {
-      ...drawSetting(seed, { ...plain, ...options, disks: true, changes: false, strangers: 0 }),
+      ...drawSetting(seed, { ...defaults, ...options, disks: true, changes: false, strangers: 0 }),
       limits: { ...defaultReplicaLimits, ...limits },
       timeouts: defaultReplicaTimeouts,
     }
@@ -76,11 +76,12 @@ export class SlowNodeRun {
       seed,
       nodes: nodeCount(setting),
       faults: { weights: { ...denseFaults.weights, wallJump: 0 }, diskLossOneIn: 0, ghostOneIn: 0 },
-      start: (place) => this.#start(place),
+      start: (context) => this.#start(context),
     })
 
     this.group.world = world
     for (const nodeid of this.group.replicas.keys()) world.slowDown(nodeid, 'disk', healthySyncMs)
+
     this.pass(5000)
     world.slowDown(slow, part, delayMs)
     this.pass(2000)
@@ -97,18 +98,23 @@ export class SlowNodeRun {
   }
 
   changeVoters(to: readonly number[]): void {
-    const replica = this.replica(healthy)
+    const replica = this.replica(healthyNodeid)
     replica.loop.input({ type: 'change', change: { from: replica.state.voters.nodeids, to } })
     replica.settle()
   }
 
-  /** Plays the world for this much virtual time. @throws {Violation} */
+  /**
+   * Advances the world by `ms` of virtual time.
+   *
+   * @throws {Violation}
+   */
   pass(ms: number): void {
     const { seed } = this.#options
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
       const beforeMs = this.#nowMs
-      const wasCommitting = isCommitting(this.replica(healthy).state)
+      const wasCommitting = isCommitting(this.replica(healthyNodeid).state)
       const overdueMs = (this.#openMs[0] ?? Number.POSITIVE_INFINITY) + writeMsMax
+
       this.group.world.step(mixSeeds(seed, ++this.#steps))
       if (!wasCommitting || this.#nowMs > overdueMs) this.stalledMs += this.#nowMs - beforeMs
     }
@@ -118,18 +124,19 @@ export class SlowNodeRun {
     return this.group.world.environment.nowUs / 1000
   }
 
-  #start(place: ProcessContext): Replica {
-    const replica = Replica.start(place, this.group)
-    this.group.replicas.set(place.nodeid, replica)
-    if (place.nodeid !== healthy) return replica
+  #start(context: ProcessContext): Replica {
+    const replica = Replica.start(context, this.group)
+    this.group.replicas.set(context.nodeid, replica)
+    if (context.nodeid !== healthyNodeid) return replica
+
     this.#openMs = []
     const write = (): void => {
       this.#openMs.push(this.#nowMs)
       replica.submit('write', [{ input: null }], () => this.#openMs.shift())
-      place.clock.setTimer(writeIntervalMs, write)
+      context.clock.setTimer(writeIntervalMs, write)
     }
 
-    place.clock.setTimer(writeIntervalMs, write)
+    context.clock.setTimer(writeIntervalMs, write)
     return replica
   }
 }

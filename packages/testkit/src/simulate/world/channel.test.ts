@@ -15,7 +15,7 @@ function member(nodeid: number): Member {
   return { nodeid, pid: nodeid * 10 }
 }
 
-function ringOf(seq: number, ...nodeids: number[]): Ring {
+function createRing(seq: number, ...nodeids: number[]): Ring {
   return new Ring({ nodeid: 1, seq: BigInt(seq) }, nodeids, new Map(), nodeids.length > 1)
 }
 
@@ -79,17 +79,17 @@ test('the first view waits for the ring, and comes without an `up` event', () =>
   scene.processChanged(one, [one, two])
   assert.equal(scene.takeAll(), [])
 
-  scene.channel.ringChanged(ringOf(4, 1, 2))
+  scene.channel.ringChanged(createRing(4, 1, 2))
   assert.equal(scene.takeAll(), ['membership: nodes 1 2, ring 4, quorate null'])
   assert.ok(scene.channel.isUp)
 })
 
 test("a quorum report on a later ring is part of that ring's view", () => {
   const scene = new Scene()
-
-  scene.join(ringOf(4, 1, 2))
+  scene.join(createRing(4, 1, 2))
   scene.events.length = 0
-  const next = ringOf(8, 1, 2)
+
+  const next = createRing(8, 1, 2)
   scene.channel.quorumReported(next)
   assert.equal(scene.takeAll(), [])
 
@@ -99,10 +99,10 @@ test("a quorum report on a later ring is part of that ring's view", () => {
 
 test('a quorum report on the current ring is delivered once', () => {
   const scene = new Scene()
-  const ring = ringOf(4, 1, 2)
-
+  const ring = createRing(4, 1, 2)
   scene.join(ring)
   scene.takeAll()
+
   scene.channel.quorumReported(ring)
   scene.channel.quorumReported(ring)
 
@@ -111,11 +111,11 @@ test('a quorum report on the current ring is delivered once', () => {
 
 test('quorum is unknown while the ring changes, but not when a single process leaves', () => {
   const scene = new Scene()
-  const ring = ringOf(4, 1, 2)
-
+  const ring = createRing(4, 1, 2)
   scene.join(ring)
   scene.channel.quorumReported(ring)
   scene.takeAll()
+
   scene.processChanged(two, [one])
   assert.equal(scene.takeAll(), ['membership: nodes 1, ring 4, quorate true'])
 
@@ -125,11 +125,11 @@ test('quorum is unknown while the ring changes, but not when a single process le
 
 test('a member whose node is not in the new ring is left out until it joins again', () => {
   const scene = new Scene()
-
-  scene.join(ringOf(4, 1, 2))
+  scene.join(createRing(4, 1, 2))
   scene.takeAll()
+
   scene.nodeChanged(three, [one, two, three])
-  scene.channel.ringChanged(ringOf(8, 1, 2))
+  scene.channel.ringChanged(createRing(8, 1, 2))
   scene.processChanged(two, [one, three])
   scene.processChanged(three, [one, three])
 
@@ -138,7 +138,6 @@ test('a member whose node is not in the new ring is left out until it joins agai
     'ring: nodes 1 2, ring 8, quorate null',
     'membership: nodes 1, ring 8, quorate null',
   ]
-
   assert.equal(scene.takeAll(), [...expected, 'membership: nodes 1 3, ring 8, quorate null'])
 })
 
@@ -147,9 +146,9 @@ test('when the daemon dies, the process reads none, some or all of the waiting e
 
   for (let seed = 0; seed < 60; seed++) {
     const scene = new Scene(seed)
-
-    scene.join(ringOf(4, 1, 2))
+    scene.join(createRing(4, 1, 2))
     scene.takeAll()
+
     for (let count = 0; count < 3; count++) scene.processChanged(three, [one, two, three])
     scene.channel.daemonDied()
     assert.ok(scene.channel.isOrphaned)
@@ -167,11 +166,11 @@ test('when the daemon dies, the process reads none, some or all of the waiting e
 test('events of the next daemon come only after `down`', () => {
   for (let seed = 0; seed < 20; seed++) {
     const scene = new Scene(seed)
-
-    scene.join(ringOf(4, 1, 2))
+    scene.join(createRing(4, 1, 2))
     scene.takeAll()
+
     scene.channel.daemonDied()
-    const next = ringOf(8, 1)
+    const next = createRing(8, 1)
     scene.channel.quorumReported(next)
     scene.processChanged(one, [one])
     scene.channel.ringChanged(next)
@@ -189,8 +188,8 @@ test('events of the next daemon come only after `down`', () => {
 test('if the daemon dies twice before the process reads, the process notices both deaths', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const scene = new Scene(seed)
+    scene.join(createRing(4, 1, 2))
 
-    scene.join(ringOf(4, 1, 2))
     scene.channel.daemonDied()
     scene.channel.daemonDied()
     scene.takeAll()

@@ -8,7 +8,7 @@ import { Environment } from './environment.ts'
 import { denseFaults, drawTraits } from './fault-plan.ts'
 
 /** Returns a disk with `count` submitted writes, and their outcomes. */
-function diskWith(
+function createDisk(
   count: number,
   seed = 1,
   diskLives?: DiskLife[][],
@@ -17,6 +17,7 @@ function diskWith(
   environment.random.restart(seed)
   const disk = new Disk(environment, diskLives)
   disk.open()
+
   const outcomes: string[] = []
   for (let number = 1; number <= count; number++) {
     const done = (error?: Error) => outcomes.push(error === undefined ? `${number}` : `${number} failed`)
@@ -26,14 +27,14 @@ function diskWith(
   return { disk, environment, outcomes }
 }
 
-function callBack(written: ReturnType<Disk['complete']>): void {
+function runCallbacks(written: ReturnType<Disk['complete']>): void {
   for (const { done, error } of written) done(error)
 }
 
 test('writes complete in order, and the next process finds them', () => {
-  const { disk, outcomes } = diskWith(3)
+  const { disk, outcomes } = createDisk(3)
 
-  callBack(disk.complete(2))
+  runCallbacks(disk.complete(2))
 
   assert.equal(outcomes, ['1', '2'])
   assert.is(disk.open()?.record.commit, 2)
@@ -43,9 +44,9 @@ test('after a crash, the disk has all completed writes, and sometimes also pendi
   const found = new Set<number | undefined>()
 
   for (let seed = 0; seed < 50; seed++) {
-    const { disk } = diskWith(3, seed)
+    const { disk } = createDisk(3, seed)
 
-    callBack(disk.complete(1))
+    runCallbacks(disk.complete(1))
     disk.crash()
     found.add(disk.open()?.record.commit)
 
@@ -56,7 +57,7 @@ test('after a crash, the disk has all completed writes, and sometimes also pendi
 })
 
 test('a slow disk completes no write until the delay is over', () => {
-  const { disk, environment } = diskWith(1)
+  const { disk, environment } = createDisk(1)
 
   disk.slowUntilUs = 10
   assert.equal(disk.complete(1), [])
@@ -66,27 +67,28 @@ test('a slow disk completes no write until the delay is over', () => {
 })
 
 test('after a failed write, all later ones fail, even if there is room again', () => {
-  const { disk, outcomes } = diskWith(3)
+  const { disk, outcomes } = createDisk(3)
 
-  callBack(disk.complete(1))
+  runCallbacks(disk.complete(1))
   disk.isFull = true
-  callBack(disk.complete(1))
+  runCallbacks(disk.complete(1))
   disk.repair()
-  callBack(disk.complete(1))
+  runCallbacks(disk.complete(1))
 
   assert.equal(outcomes, ['1', '2 failed', '3 failed'])
   assert.ok((disk.open()?.record.commit ?? 0) < 3)
 })
 
 test('a lost disk is empty, and the next process can write again after a failed write', () => {
-  const { disk, outcomes } = diskWith(1)
+  const { disk, outcomes } = createDisk(1)
 
   disk.isFull = true
-  callBack(disk.complete(1))
+  runCallbacks(disk.complete(1))
+
   disk.repair()
   disk.open()
   disk.write({ record: { commit: 9 } as StorageRecord }, () => outcomes.push('9'))
-  callBack(disk.complete(1))
+  runCallbacks(disk.complete(1))
   assert.equal(outcomes, ['1 failed', '9'])
 
   disk.wipe()
@@ -94,7 +96,7 @@ test('a lost disk is empty, and the next process can write again after a failed 
 })
 
 test('a write is not affected if the caller changes its array afterwards', () => {
-  const { disk } = diskWith(1)
+  const { disk } = createDisk(1)
   const append = [{ chain: 1 }] as never[]
 
   disk.write({ append }, () => {})
@@ -107,7 +109,7 @@ test('a write is not affected if the caller changes its array afterwards', () =>
 test('DiskLife records all writes, how many completed, how many survived, and whether the disk was lost', () => {
   for (let seed = 0; seed < 20; seed++) {
     const diskLives: DiskLife[][] = []
-    const { disk } = diskWith(5, seed, diskLives)
+    const { disk } = createDisk(5, seed, diskLives)
 
     disk.complete(2)
     disk.complete(1)
@@ -131,7 +133,7 @@ test('a write that fails but reaches the disk counts as surviving, and not as co
 
   for (let seed = 0; seed < 20; seed++) {
     const diskLives: DiskLife[][] = []
-    const { disk } = diskWith(2, seed, diskLives)
+    const { disk } = createDisk(2, seed, diskLives)
 
     disk.isFull = true
     disk.complete(2)

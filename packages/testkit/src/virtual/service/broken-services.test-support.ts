@@ -1,5 +1,5 @@
-// A small service with one bug at a time. The variable BUG chooses it, and EXPECTED lets the simulation
-// expect its error.
+// A small service with one bug at a time. The environment variable BUG selects the bug, and EXPECTED tells
+// the simulation to expect its error.
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
@@ -11,8 +11,8 @@ import { simulateService } from './simulate-service.ts'
 
 const { BUG: bug, EXPECTED: expected } = process.env
 
-function breakIn(place: string): void {
-  if (bug === place) throw new TypeError(`a bug in ${place}`)
+function breakIn(location: string): void {
+  if (bug === location) throw new TypeError(`a bug in ${location}`)
 }
 
 let lastId = 0
@@ -104,7 +104,9 @@ const v2 = defineService({
   }),
 })
 
-/** It ignores failures, as a careless test does. The simulation must notice the bugs automatically. */
+/**
+ * Creates a caller that ignores failures, like a careless test. The simulation must still detect the bugs.
+ */
 const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
   token,
   async act({ client, options, random }) {

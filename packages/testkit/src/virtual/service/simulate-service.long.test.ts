@@ -25,7 +25,7 @@ test.after.each(() => {
   for (const name of ['BUG', 'EXPECTED']) delete process.env[name]
 })
 
-for (const place of [
+for (const location of [
   'timers',
   'watches',
   'perform',
@@ -42,8 +42,8 @@ for (const place of [
   'the seventh day',
   'a cause',
 ]) {
-  test(`a TypeError in ${place} fails the run, with its place in the source`, async () => {
-    match(await play(place), new RegExp(`TypeError: a bug in ${place}\n.*broken-services.test-support`))
+  test(`a TypeError in ${location} fails the run, and the report shows its source location`, async () => {
+    match(await play(location), new RegExp(`TypeError: a bug in ${location}\n.*broken-services.test-support`))
   })
 }
 
@@ -69,19 +69,19 @@ test('check sees a retry that is due minutes later, and the report shows its att
   )
 })
 
-const patient = { shrinkMs: 600_000 }
+const fullShrink = { shrinkMs: 600_000 }
 
 test('a forgotten timer shrinks to one caller without faults, and the report shows what happened to its row', async () => {
-  const report = await play('forgotten timer', patient)
+  const report = await play('forgotten timer', fullShrink)
 
   match(report, /1 caller \(\w+\), no faults/)
   match(report, /user:\w+ +hold\(('A\d+')\).*buy\(\1\).*timer +expire\(\1\).*seats\[\1\]: deleted/s)
   not.match(report, /fault:|Corosync/)
 })
 
-test('a bug that needs a fault keeps that one', async () => {
+test('shrinking keeps the fault that a bug depends on', async () => {
   match(
-    await play('needs a crash', { ...patient, seeds: 5 }),
+    await play('needs a crash', { ...fullShrink, seeds: 5 }),
     /no callers, 1 fault \(crash\).*fault: crash of node.*onMembership/s,
   )
 })
@@ -94,7 +94,7 @@ test('the report explains a command that a second client has also submitted', as
   match(await play('a second client'), /applied 'hold'.*counts only the calls of a caller's 'client'/s)
 })
 
-test('an expected error passes, but hides no other', async () => {
+test('an expected error is tolerated, but does not hide other errors', async () => {
   process.env['EXPECTED'] = 'a bug in timers'
   is(await play('timers'), 'passes')
   match(await play('queries'), 'a bug in queries')
@@ -120,8 +120,8 @@ test("with --inspect, a debugger stops in the user's code", async () => {
   const child = spawn(process.execPath, args, { env: { ...process.env, BUG: 'reducers' } })
   using _ = { [Symbol.dispose]: () => void child.kill() }
   let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk))
 
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
   const socket = new WebSocket(await waitUntil(() => /ws:\S+/.exec(output)?.[0]))
   const send = (method: string, params = {}): void => socket.send(JSON.stringify({ id: 1, method, params }))
   let hasStopped = false

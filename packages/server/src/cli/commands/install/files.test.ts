@@ -1,4 +1,4 @@
-// test/guides/tutorial.all.test.ts runs `install` on real hosts.
+// Tests the files that `install` writes. test/guides/tutorial.all.test.ts runs `install` on real hosts.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -16,7 +16,6 @@ test("an installed service has the sandbox, the timeouts and the dependencies of
   for (const unit of ['quorate.service', 'quorate-stop.service']) {
     const packaged = readFileSync(new URL(`../../../../../../debian/${unit}`, import.meta.url), 'utf8')
     const settings = packaged.split('\n').filter((line) => /^\w+=/.test(line) && !ownSettings.test(line))
-
     const installed = files[`/etc/systemd/system/${unit}`]?.split('\n') ?? []
 
     equal(
@@ -26,13 +25,13 @@ test("an installed service has the sandbox, the timeouts and the dependencies of
   }
 })
 
-test('`rollback` returns to the last build that has worked, also if the new one never got ready', () => {
+test('`rollback` returns to the last working build, even if the new build never became ready', () => {
   const service = { name: 'votes', group: 'votes', directPort: 5405 }
   const { home, cli, previous, replaced } = locateFiles(service)
   const folder = temporaryFolder('home')
   const script = `${formatFiles(service, '/bin/echo')[cli]}`.replaceAll(home, folder)
-
   const run = (verb: string): string => execFileSync('sh', ['-c', script, cli, verb], { encoding: 'utf8' })
+
   match(run('rollback'), '/votes.mjs rollback')
 
   writeFileSync(previous.replace(home, folder), '')

@@ -48,21 +48,22 @@ function findRejection(path: string): string | null {
 }
 
 rootTest(
-  'a directory with another owner and other files is accepted with its data after the advised steps',
+  'following the advice makes a directory with another owner and extra files usable, and keeps its data',
   async () => {
     const folder = temporaryFolder('install')
     const path = join(folder, 'counter')
     await increment(path)
     writeFileSync(join(path, 'notes.txt'), '')
     chownSync(path, otherUid, otherUid)
+
     const advice = findRejection(path) ?? ''
     match(advice, 'move any other files away')
 
     const otherFiles = readdirSync(path).filter((name) => !advice.includes(`"${name}"`))
     for (const name of otherFiles) renameSync(join(path, name), join(folder, name))
     ok(findRejection(path))
-    execSync(/"(chown .*?)"/.exec(advice)?.[1] ?? 'false')
 
+    execSync(/"(chown .*?)"/.exec(advice)?.[1] ?? 'false')
     is(findRejection(path), null)
     is(await increment(path), 2)
   },

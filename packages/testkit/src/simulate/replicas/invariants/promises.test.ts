@@ -11,7 +11,7 @@ const b = 2 as Chain
 test('all replicas that adopt an epoch have the same log up to its base', () => {
   const ballots = new Ballots()
 
-  // The chain is `undefined` if a replica's log begins after the base.
+  // The chain is `undefined` if a replica's log starts after the base.
   for (const chain of [undefined, a, undefined, a]) ballots.onAdopted(1, ballot, 7, chain)
 
   throws(() => ballots.onAdopted(2, ballot, 7, b), /two logs/)
