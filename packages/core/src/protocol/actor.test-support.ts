@@ -19,26 +19,35 @@ export const unmigratable = 'unmigratable'
 export class Actor {
   /** An id below 100 is also the node id. Process 102 is another process on node 2. */
   readonly id: number
+
   readonly engine: Engine
   readonly machine: ModelMachine
   readonly disk: Disk
+
   /** If true, writes wait until `Ensemble.sync` stores them. */
   slow = false
+
   /** If true, the process remains a member but does nothing. */
   hung = false
+
   /** If true, the process hangs when it begins a trial migration. */
   hangsInTrial = false
+
   trials = 0
   readonly notices: Notice[] = []
   readonly readable: number[] = []
+
   /** The machine's state (a list of words) when a read was last answered. */
   wordsRead: readonly string[] = []
+
   readonly expired: number[] = []
   readonly waiting: { readonly token: number }[] = []
   stopped: string | null = null
   requests = 0
+
   /** The snapshot that is being received, or that was received last. */
   readonly incoming: number[] = []
+
   /** The state that is kept for joiners. `offset` bytes of it are encoded. */
   kept: { index: number; bytes: Uint8Array; offset: number } = {
     index: 0,
@@ -73,6 +82,7 @@ export class Actor {
   perform(output: Output, say: (line: string) => void): Input | null {
     const { machine } = this
     const own = this.state.self.incarnation
+
     switch (output.type) {
       case 'persist':
         return this.#persist(output)
@@ -146,11 +156,13 @@ export class Actor {
       this.readable.push(...output.reads)
       this.wordsRead = [...this.machine.words]
     }
+
     if (output.type === 'expired') this.expired.push(...output.numbers)
     if (output.type === 'notice') {
       this.notices.push(output.notice)
       say(`${this.id}! ${describeNotice(output.notice)}`)
     }
+
     if (output.type === 'stop') {
       this.stopped = output.reason
       say(`${this.id}! stopped: ${output.reason}`)
@@ -189,6 +201,7 @@ export class Disk {
     if (this.#record === null) return null
     if (this.#snapshot !== null) machine.restore(this.#snapshot, own)
     const { versions, index } = machine
+
     return {
       record: this.#record,
       start: { ...this.#start, versions },
@@ -200,16 +213,19 @@ export class Disk {
   #take({ write, restored }: Pending): void {
     const { record, snapshot, begin, truncate, append } = write
     this.#record = record
+
     if (begin !== null) {
       this.#start = { ...begin, versions: this.#start.versions }
       this.#entries = []
       this.#snapshot = null
     }
+
     if (snapshot !== null) {
       this.#entries.splice(0, snapshot.index - this.#start.index)
       this.#start = { index: snapshot.index, chain: snapshot.chain, versions: this.#start.versions }
       this.#snapshot = restored
     }
+
     this.#entries.length = truncate - this.#start.index
     this.#entries.push(...append)
   }
@@ -217,6 +233,7 @@ export class Disk {
 
 interface Session {
   readonly index: Index
+
   /** Number of the next command. */
   next: number
 }
@@ -266,6 +283,7 @@ export class ModelMachine {
       if (lost > 0) firstPassedOver = firstPassedOver === 0 ? lost : Math.min(firstPassedOver, lost)
       else for (let number = body.first; number < body.first + body.count; number++) completed.push(number)
     }
+
     return this.report(own, completed, firstPassedOver)
   }
 
@@ -274,6 +292,7 @@ export class ModelMachine {
     const { index } = this
     const timeMs = this.#timeMs
     const { openCommandsMax, timeOfDay } = this
+
     return {
       type: 'applied',
       index,
@@ -321,6 +340,7 @@ export class ModelMachine {
     const session = this.sessions.get(body.origin)
     if (session === undefined || session.index !== body.session) return 0
     session.next = Math.max(session.next, body.lowest) // R10.4
+
     for (const [i, word] of decodeWords(body.commands).entries()) {
       const number = body.first + i
       if (number > session.next) return number
@@ -328,6 +348,7 @@ export class ModelMachine {
       session.next += 1
       this.words.push(word)
     }
+
     return 0
   }
 }

@@ -20,11 +20,13 @@ const test = suite('catching up')
 
 test('a joiner receives the missing entries and the commands proposed meanwhile', () => {
   const ensemble = withNode3Behind()
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   ensemble.submit(2, 'meanwhile')
   ensemble.deliver()
   assertAllHave(ensemble, 'a b c d e f g h meanwhile')
+
   const said = ensemble.takeTranscript()
   assert.ok(said.includes('3: fetch from 1'))
   assert.ok(said.includes('1: entries 2 to 10'))
@@ -36,10 +38,12 @@ testRule(
   'queue-before-view',
   (protocol) => {
     const ensemble = withNode3Behind({}, protocol)
+
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'fetch')
     ensemble.submit(2, 'meanwhile')
     ensemble.deliver()
+
     assert.is(count(ensemble.takeTranscript(), '3: refuse'), 0)
   },
 )
@@ -52,41 +56,52 @@ test('a chunk contains several entries, but never exceeds its limit', () => {
   const chunkBytesMax = 300
   const ensemble = withNode3Behind({ chunkBytesMax })
   const large = 'large'.repeat(45)
+
   for (const word of [large, 'small']) {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   const counts: number[] = []
   ensemble.lose = (to, _, message) => {
     if (to !== 3 || message.type !== 'entries') return false
     counts.push(message.entries.length)
+
     const bytes = sizeOf(message) - sizeOf({ ...message, entries: [] })
     assert.ok(bytes <= chunkBytesMax, `${message.entries.length} entries have ${bytes} bytes`)
+
     return false
   }
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assertAllHave(ensemble, `a b c d e f g h ${large} small`)
   assert.ok(Math.max(...counts) > 1, 'no chunk contains several entries')
 })
 
 const slowly = 'a joiner on a slow network does not cause endless rounds'
+
 testRule(test, slowly, 'no-doubling', (protocol) => {
   const ensemble = withNode3Behind({ chunkBytesMax: 50 }, protocol)
+
   for (let i = 0; i < 50; i++) {
     ensemble.submit(1, 'more')
     ensemble.deliver()
   }
+
   ensemble.view([1, 2, 3])
   ensemble.takeTranscript()
   ensemble.passSlowly(60_000, ({ type }) => (type === 'entries' ? 200 : 0.2))
   assert.ok(ensemble.actor(3).state.active)
+
   const rounds = count(ensemble.takeTranscript(), '3: prepare')
   assert.ok(rounds <= 5, `${rounds} rounds`)
 })
 
 test('a joiner asks the next donor before it starts a takeover, even with short timeouts', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], timeouts: { collectionMs: 10 } }, 1, 2, 3)
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   ensemble.submit(1, 'word')
@@ -96,12 +111,14 @@ test('a joiner asks the next donor before it starts a takeover, even with short 
   ensemble.deliver()
   ensemble.takeTranscript()
   ensemble.pass(60)
+
   assert.is(ensemble.words(3), 'word')
   assert.is(count(ensemble.takeTranscript(), '3: prepare'), 0)
 })
 
 test('a donor does not repeat chunks that are in flight', () => {
   const ensemble = withNode3Behind({ chunkBytesMax: 50, chunksInFlightMax: 2 })
+
   ensemble.view([1, 2, 3])
   let fetch: Fetch | undefined
   ensemble.deliverUntil((message) => {
@@ -110,6 +127,7 @@ test('a donor does not repeat chunks that are in flight', () => {
   })
   ensemble.inject(1, 3, fetch as Fetch)
   assert.is(count(ensemble.takeTranscript(), '1: entries'), 2)
+
   ensemble.deliver(1)
   ensemble.inject(1, 3, fetch as Fetch)
   assert.is(count(ensemble.takeTranscript(), '1: entries'), 1)
@@ -117,6 +135,7 @@ test('a donor does not repeat chunks that are in flight', () => {
 
 test('a joiner keeps its log if the fetched entries do not match the chain in INSTALL', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.lose = (to) => to !== 3
   ensemble.submit(3, 'own')
   ensemble.deliver(1)
@@ -127,9 +146,11 @@ test('a joiner keeps its log if the fetched entries do not match the chain in IN
   const { state } = ensemble.actor(3)
   const { lastChain, last } = state.log
   assert.is(last, 2)
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'entries')
   assert.ok(state.installed)
+
   Object.assign(state.installed.install, { chain: 1 })
   ensemble.lose = (_, __, { type }) => type === 'entries'
   ensemble.inject(3, 1, { ...entriesFrom(ensemble), commit: 0 })
@@ -149,6 +170,7 @@ function entriesFrom(ensemble: Ensemble) {
 
 test('a joiner with a full queue gives up the epoch, fetches committed entries, and asks for a new round', () => {
   const ensemble = withNode3Behind({ queuedBytesMax: 100 })
+
   ensemble.view([1, 2, 3])
   ensemble.lose = (_, __, { type }) => type === 'fetch'
   ensemble.deliver()
@@ -156,8 +178,10 @@ test('a joiner with a full queue gives up the epoch, fetches committed entries, 
     ensemble.submit(2, word)
     ensemble.deliver()
   }
+
   assert.ok(ensemble.actor(3).state.joiner?.overflowed)
   assert.is(ensemble.actor(3).state.joiner?.queue.length, 0)
+
   ensemble.lose = () => false
   ensemble.takeTranscript()
   ensemble.pass(1000)
@@ -172,12 +196,15 @@ test('a joiner with a full queue drops the uncommitted entries that it had fetch
     chunksInFlightMax: 1,
     batchCommandsMax: 1,
   })
+
   for (const id of [1, 2]) ensemble.actor(id).slow = true
   for (const word of 'xyz') {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   for (const id of [1, 2]) ensemble.actor(id).slow = false
+
   // Nodes 1 and 2 store x, y and z only after the next view, too late to ack them. So the next epoch's log
   // contains these entries, but they are not committed.
   ensemble.view([1, 2, 3])
@@ -189,20 +216,24 @@ test('a joiner with a full queue drops the uncommitted entries that it had fetch
   while (state.joiner !== null && state.joiner.at.index < 12) ensemble.deliver(1)
   ensemble.lose = (_, __, { type }) => type === 'entries' || type === 'fetch'
   assert.ok(state.joiner && state.joiner.at.index > state.commit)
+
   for (const word of 'ijklmn') ensemble.submit(2, word)
   ensemble.deliver()
   assert.ok(state.joiner?.overflowed)
+
   ensemble.lose = () => false
   for (const id of [1, 2]) {
     ensemble.actor(id).slow = false
     ensemble.sync(id)
   }
+
   ensemble.pass(2000)
   assertAllHave(ensemble, 'a b c d e f g h x y z i j k l m n')
 })
 
 test('a joiner stops if its committed entries differ from those of its donor', () => {
   const ensemble = withNode3Behind()
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   const { state } = ensemble.actor(3)
@@ -214,16 +245,19 @@ test('a joiner stops if its committed entries differ from those of its donor', (
   const fetch = { type: 'fetch', ballot, donor, ...wanted, ...foreign } as const
   ensemble.inject(1, 3, fetch)
   assert.equal(ensemble.takeTranscript(), ['1: mismatch'])
+
   ensemble.deliver()
   assert.is(ensemble.actor(3).stopped, 'mismatch')
 })
 
 test('a joiner turns to the next donor if the first one does not answer', () => {
   const ensemble = withNode3Behind()
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   ensemble.actor(1).hung = true
   ensemble.pass(200)
+
   assert.ok(ensemble.takeTranscript().includes('2: entries 2 to 10'))
   assert.ok(ensemble.actor(3).state.active)
 })
@@ -235,8 +269,10 @@ testRule(
   (protocol) => {
     const ensemble = withNode3Behind({}, protocol)
     const { epoch } = ensemble.actor(3).state
+
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'fetch')
+
     assert.equal(ensemble.actor(3).state.epoch, epoch)
   },
 )
@@ -258,6 +294,7 @@ function withDonors(limits: (id: number) => Partial<ReplicaLimits>, protocol?: P
     retainedEntriesMax: 2,
     ...limits(id),
   })
+
   const start = (id: number) => ensemble.start(id, { limits: limitsOf(id) })
   for (const id of [1, 2, 3]) start(id)
   ensemble.view([1, 2, 3])
@@ -268,6 +305,7 @@ function withDonors(limits: (id: number) => Partial<ReplicaLimits>, protocol?: P
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   start(4)
   ensemble.takeTranscript()
   return ensemble
@@ -284,49 +322,62 @@ function tune(ensemble: Ensemble, id: number, timeouts: Partial<ReplicaTimeouts>
  */
 function chunksToCatchUp(ensemble: Ensemble, withinMs = 20_000): number {
   ensemble.passSlowly(withinMs, ({ type }) => (type === 'snapshot' || type === 'fetch' ? 20 : 0.2))
+
   assert.ok(ensemble.actor(3).state.active, 'node 3 has not caught up')
   assert.equal(ensemble.actor(3).machine.words, words)
+
   return ensemble.takeTranscript().filter((line) => line.includes(': snapshot at')).length
 }
 
 for (const most of [1, 2, 3]) {
   const name = `a joiner that requests 4 chunks at a time catches up even if donors send at most ${most}`
+
   testRule(test, name, 'credit-never-learned', (protocol) => {
     const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : most }), protocol)
+
     ensemble.view([1, 2, 3])
+
     assert.is(chunksToCatchUp(ensemble, 700), snapshotChunks)
   })
 }
 
 const remembers = 'in the next round, a joiner still requests only as many chunks as its donor sends'
+
 testRule(test, remembers, 'credit-forgotten-in-round', (protocol) => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : 1 }), protocol)
   const { state } = ensemble.actor(3)
+
   ensemble.view([1, 2, 3])
   while (state.joiner?.creditMax !== 1) {
     ensemble.passSlowly(10, ({ type }) => (type === 'snapshot' ? 20 : 0.2))
   }
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
   ensemble.deliverUntil(({ type }) => type === 'fetch')
+
   assert.is(state.joiner?.creditMax, 1)
   assert.is(state.joiner?.stalls, 0)
 })
 
 test('a joiner that requests one chunk at a time receives each chunk once', () => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 1 : 4 }))
+
   ensemble.view([1, 2, 3])
+
   assert.is(chunksToCatchUp(ensemble), snapshotChunks)
 })
 
 test('a partly received snapshot is resumed with chunks of another size', () => {
   const ensemble = withDonors((id) => ({ chunkBytesMax: id === 2 ? 17 : 60, chunksInFlightMax: 1 }))
   const { state } = ensemble.actor(3)
+
   // Node 4 receives chunks only from its own donor, node 2.
   const isOther = (to: number, from: number): boolean => to === 4 && from === 1
   ensemble.lose = (to, from, { type }) => type === 'ack' || (type === 'snapshot' && isOther(to, from))
   ensemble.view([1, 2, 3, 4])
   ensemble.deliverUntil(() => state.partial?.bytes === 120)
+
   // Only node 4 continues, so node 2 encodes more of the snapshot than node 3 has received.
   ensemble.lose = (_, from, { type }) => type === 'ack' || (type === 'fetch' && from === 3)
   ensemble.deliverUntil(() => (ensemble.actor(2).state.donor?.bytes ?? 0) > 200)
@@ -335,33 +386,42 @@ test('a partly received snapshot is resumed with chunks of another size', () => 
   ensemble.view([2, 3], [1], [4])
   ensemble.deliver()
   assert.equal(ensemble.actor(3).machine.words, words)
+
   const said = ensemble.takeTranscript()
   assert.is(count(said, '2: snapshot at 10, bytes from 120'), 1)
   assert.is(count(said, '2: snapshot at 10, bytes from 0'), 0)
 })
 
 const kept = 'a donor keeps its snapshot until the joiner can ask again, even if snapshotIdleMs is shorter'
+
 testRule(test, kept, 'snapshot-dropped-early', (protocol) => {
   const ensemble = withDonors(() => ({}), protocol)
+
   for (const id of [1, 2]) tune(ensemble, id, { snapshotIdleMs: 1 })
   ensemble.view([1, 2, 3])
+
   assert.is(chunksToCatchUp(ensemble), snapshotChunks)
 })
 
 test('a donor keeps its snapshot for a joiner with a very long stall timeout', () => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : 1 }))
+
   for (const id of [1, 2]) tune(ensemble, id, { snapshotIdleMs: 1 })
   tune(ensemble, 3, { stallMs: 10_000 })
   ensemble.view([1, 2, 3])
+
   assert.is(chunksToCatchUp(ensemble), snapshotChunks)
 })
 
 const hasty = 'a joiner waits longer after each stall, in case its stall timeout is too short'
+
 testRule(test, hasty, 'stall-not-doubled', (protocol) => {
   const ensemble = withDonors(() => ({}), protocol)
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'snapshot')
   tune(ensemble, 3, { stallMs: 1 })
+
   const chunks = chunksToCatchUp(ensemble)
   assert.ok(chunks < 60, `${chunks} chunks`)
 })
@@ -389,16 +449,20 @@ function withLarge(limited: readonly number[], before: (ensemble: Ensemble) => v
 
 test('a donor sends a snapshot instead of an entry that is too large for its messages', () => {
   const ensemble = withLarge([1, 2])
+
   ensemble.deliver()
   ensemble.submit(1, 'after')
   ensemble.deliver()
   ensemble.view([1, 2, 3])
+
   ensemble.lose = (_, from, message) => {
     const isTooLarge = message.type === 'entries' && sizeOf(message) > messageBytesMax
     assert.not(isTooLarge, `node ${from} sends ${sizeOf(message)} bytes`)
     return false
   }
+
   ensemble.deliver()
+
   assert.equal(ensemble.actor(3).machine.words, [...words, large, 'after'])
   assert.ok(ensemble.actor(3).state.active)
 })
@@ -409,8 +473,10 @@ test('a donor takes a new snapshot if an entry after its last snapshot is too la
     each.view([1, 2, 3, 4])
     each.deliver()
   })
+
   const { state } = ensemble.actor(1)
   assert.ok(state.donor)
+
   ensemble.deliver()
   ensemble.view([1, 2, 3], [4])
   ensemble.deliver()
@@ -420,6 +486,7 @@ test('a donor takes a new snapshot if an entry after its last snapshot is too la
 
 test('an uncommitted entry that is too large for one donor comes from another one', () => {
   const ensemble = withLarge([1])
+
   ensemble.lose = (_, __, { type }) => type === 'ack'
   ensemble.deliver()
   ensemble.lose = () => false
@@ -428,6 +495,7 @@ test('an uncommitted entry that is too large for one donor comes from another on
   ensemble.pass(200)
   assert.ok(ensemble.actor(3).state.active)
   assert.equal(ensemble.actor(3).machine.words, [...words, large])
+
   const said = ensemble.takeTranscript()
   assert.is(count(said, '1: snapshot'), 0)
   assert.is(count(said, '2: entries'), 1)

@@ -41,16 +41,19 @@ function record(seed: number): Recording[] {
   const random = new Random(seed)
   const pick = (count: number): number => Math.floor(random.fraction() * count)
   const ensemble = new Ensemble({ voters: [1, 2, 3], limits: { retainedEntriesMax: 3, chunkBytesMax: 80 } })
+
   ensemble.onStart = (options, engine) => {
     const recording: Recording = { options, steps: [] }
     recordings.push(recording)
     const step = engine.step.bind(engine)
+
     engine.step = (input, nowMs) => {
       const outputs = step(input, nowMs)
       recording.steps.push({ input, nowMs, outputs: encoded(outputs, options) })
       return outputs
     }
   }
+
   for (const id of [1, 2, 3, 4]) ensemble.start(id)
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
@@ -71,6 +74,7 @@ function record(seed: number): Recording[] {
       ensemble.view(...split(pick))
     },
   ]
+
   for (let i = 0; i < steps; i++) actions[pick(actions.length)]?.()
   return recordings
 }
@@ -91,6 +95,7 @@ function replay({ options, steps }: Recording): void {
 test(`replaying ${seeds} random runs gives the same outputs`, () => {
   let inputs = 0
   let adoptions = 0
+
   for (let seed = 1; seed <= seeds; seed++) {
     for (const recording of record(seed)) {
       replay(recording)
@@ -98,6 +103,7 @@ test(`replaying ${seeds} random runs gives the same outputs`, () => {
       adoptions += recording.steps.filter(({ outputs }) => outputs.includes('"adopted"')).length
     }
   }
+
   assert.ok(inputs > 1250 * seeds, `only ${inputs} inputs`)
   assert.ok(adoptions > 25 * seeds, `only ${adoptions} adoptions`)
 })

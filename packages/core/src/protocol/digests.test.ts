@@ -30,6 +30,7 @@ function replica(): State {
     messageBytesMax: Number.POSITIVE_INFINITY,
     stored: null,
   })
+
   enterGroup(state, group)
   participate(
     state,
@@ -95,18 +96,22 @@ const takeDigest = (state: State, index: number, digest: number): void =>
 
 test('digests of another format are not compared', () => {
   const state = replica()
+
   takeDigest(state, 5, 7)
   state.outputs = []
   for (const sender of state.epoch.participants) {
     const source = sender.nodeid as StoreId
     onDigest(state, sender, { type: 'digest', group, index: 5, format: digestFormat + 1, digest: 8, source })
   }
+
   assert.equal(state.outputs, [])
 })
 
 test('a replica multicasts its digest', () => {
   const state = replica()
+
   takeDigest(state, 5, 7)
+
   assert.equal(state.outputs, [
     {
       type: 'send',
@@ -117,6 +122,7 @@ test('a replica multicasts its digest', () => {
 
 test('in a joint epoch, a replica stops only if it differs from a majority of the old and of the new voters', () => {
   const state = replica()
+
   Object.assign(state, { voters: { ...state.voters, next: [1, 4, 5] } })
   participate(
     state,
@@ -125,19 +131,23 @@ test('in a joint epoch, a replica stops only if it differs from a majority of th
   takeDigest(state, 9, 1)
   for (const nodeid of [2, 3, 4]) deliver(state, nodeid, 9, 2)
   assert.is(state.stopped, false)
+
   deliver(state, 5, 9, 2)
   assert.is(state.stopped, true)
 })
 
 test('a replica that differs from a majority stops, and reports the last index at which it agreed', () => {
   const state = replica()
+
   takeDigest(state, 5, 7)
   deliver(state, 2, 5, 7)
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   assert.is(state.stopped, false)
+
   deliver(state, 3, 9, 2)
   assert.is(state.stopped, true)
+
   const told = state.outputs.filter(({ type }) => type !== 'send')
   assert.equal(told[0], { type: 'notice', notice: { notice: 'diverged', after: 5, index: 9 } })
   assert.is(told[1]?.type === 'stop' && told[1].reason, 'diverged')
@@ -145,31 +155,37 @@ test('a replica that differs from a majority stops, and reports the last index a
 
 test('a replica keeps digests for an index that it has not reached yet, and compares them later', () => {
   const state = replica()
+
   deliver(state, 2, 9, 2)
   deliver(state, 3, 9, 2)
   takeDigest(state, 9, 1)
+
   assert.is(state.stopped, true)
 })
 
 test('a replica does not stop if a majority agrees with it, or if there is no majority', () => {
   const state = replica()
+
   takeDigest(state, 9, 2)
   deliver(state, 2, 9, 2)
   deliver(state, 3, 9, 1)
   takeDigest(state, 10, 1)
   deliver(state, 2, 10, 2)
   deliver(state, 3, 10, 3)
+
   assert.is(state.stopped, false)
   assert.is(state.agreedIndex, 9)
 })
 
 test('a wrong state and a copy of it do not outvote the right state, and the difference is reported', () => {
   const state = replica()
+
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   deliverCopy(state, 3, 2, 9, 2)
   assert.is(state.stopped, false)
   assert.equal(differences(state), [[[1], [2, 3]]])
+
   takeDigest(state, 10, 1)
   deliver(state, 2, 10, 2)
   deliverCopy(state, 3, 2, 10, 2)
@@ -178,12 +194,15 @@ test('a wrong state and a copy of it do not outvote the right state, and the dif
 
 test("a copied state counts as the replica's own once enough others have confirmed it", () => {
   const state = replica()
+
   state.source = 2 as StoreId
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 1)
   assert.is(state.source, 2)
+
   deliver(state, 3, 9, 1)
   assert.is(state.source, 1)
+
   state.source = 2 as StoreId
   takeDigest(state, 10, 1)
   deliver(state, 2, 10, 1)
@@ -198,9 +217,11 @@ test('a replica reports once that all states differ, and again only after others
     deliver(state, 2, index, digests[1])
     deliver(state, 3, index, digests[2])
   }
+
   say(9, 1, 2, 3)
   say(10, 1, 2, 3)
   assert.equal(differences(state), [[[1], [2], [3]]])
+
   say(11, 1, 1, 1)
   say(12, 4, 5, 6)
   assert.is(differences(state).length, 2)
@@ -208,63 +229,77 @@ test('a replica reports once that all states differ, and again only after others
 
 test('digests of learners and of other groups do not count', () => {
   const state = replica()
+
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   deliver(state, 4, 9, 2)
   deliver(state, 3, 9, 2, { ...group, random: 98 })
+
   assert.is(state.stopped, false)
 })
 
 test('digests of a later generation do not count for a replica that does not know of it yet', () => {
   const state = replica()
+
   takeDigest(state, 9, 1)
   const forced = { ...group, generation: { number: 4, nodeid: 2, incarnation: 2 as Incarnation } }
   for (const nodeid of [2, 3]) deliver(state, nodeid, 9, 2, forced)
+
   assert.is(state.stopped, false)
 })
 
 test("a learner's digest does not replace that of the voter on the same node", () => {
   const state = replica()
   const learner: Participant = { ...voter(2, 20), pid: 11, role: 'learner' }
+
   participate(state, [...state.epoch.participants, learner])
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   deliverFrom(state, learner, 9, 1)
   deliverFrom(state, { nodeid: 1, pid: 11, incarnation: 21 as Incarnation }, 9, 1)
   deliver(state, 3, 9, 2)
+
   assert.is(state.stopped, true)
 })
 
 test("digests of a voter's former process do not count", () => {
   const state = replica()
+
   takeDigest(state, 9, 1)
   for (const nodeid of [1, 2]) {
     deliverFrom(state, { nodeid, pid: 9, incarnation: (10 + nodeid) as Incarnation }, 9, 2)
   }
+
   deliver(state, 3, 9, 2)
   assert.is(state.stopped, false)
+
   deliver(state, 2, 9, 1)
   assert.is(state.agreedIndex, 9)
 })
 
 test('the digest of a restarted voter counts as soon as an INSTALL lists its new process', () => {
   const state = replica()
+
   participate(state, [voter(1, 1), voter(2, 12), voter(3, 3)])
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 1)
   deliverFrom(state, { nodeid: 2, pid: 10, incarnation: 12 as Incarnation }, 9, 2)
   deliver(state, 3, 9, 2)
+
   assert.is(state.stopped, true)
 })
 
 test('old digests are forgotten', () => {
   const state = replica()
+
   for (let index = 1; index <= 100; index++) takeDigest(state, index, index)
+
   assert.ok(state.digests.size <= 16)
 })
 
 test('digests are taken at VIEW entries, every 16,384 entries, and when a minute of cluster time begins', () => {
   const tick = { type: 'tick', timeMs: 0 } as const
+
   assert.is(isDigestIndex(2, { type: 'view' } as EntryBody, 1, 2), true)
   assert.is(isDigestIndex(16_384, tick, 1, 2), true)
   assert.is(isDigestIndex(16_385, tick, 1, 59_999), false)
@@ -274,10 +309,12 @@ test('digests are taken at VIEW entries, every 16,384 entries, and when a minute
 
 test('a replica that receives a different digest repeats its own once', () => {
   const state = replica()
+
   takeDigest(state, 9, 1)
   state.outputs = []
   deliver(state, 2, 9, 1)
   assert.equal(state.outputs, [])
+
   for (const nodeid of [4, 3, 3]) deliver(state, nodeid, 9, 2)
   assert.equal(state.outputs, [
     {

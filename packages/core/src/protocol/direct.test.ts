@@ -28,6 +28,7 @@ function commitOnlyAtNode2(ensemble: Ensemble, ackers: readonly number[]): void 
   ensemble.lose = (to, _, { type }) => type === 'ack' && to !== 2
   ensemble.submit(2, 'new')
   ensemble.deliver()
+
   assert.equal(
     all.map((id) => ensemble.words(id)),
     ['', 'new', ''],
@@ -36,21 +37,25 @@ function commitOnlyAtNode2(ensemble: Ensemble, ackers: readonly number[]): void 
 
 test('a read asks as few voters as a commit needs, and nothing enters the ring', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
+
   read(ensemble, 3, 7)
   read(ensemble, 4, 8)
   ensemble.deliverDirect()
   assert.equal([readable(ensemble, 3), readable(ensemble, 4)], [[7], [8]])
+
   const asks = ensemble.takeTranscript().filter((line) => !line.endsWith('index'))
   assert.equal(asks, ['3 > 1: ask', '4 > 1: ask', '4 > 2: ask'])
 })
 
 test('a read asks the origin of the last entry last', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
+
   ensemble.submit(1, 'new')
   ensemble.deliver()
   ensemble.takeTranscript()
   for (const id of [3, 4]) read(ensemble, id, id)
   ensemble.deliverDirect()
+
   const asks = ensemble.takeTranscript().filter((line) => !line.endsWith('index'))
   assert.equal(asks, ['3 > 2: ask', '4 > 2: ask', '4 > 3: ask'])
 })
@@ -62,10 +67,12 @@ for (const [fault, ackers, title] of [
 ] as const) {
   testRule(test, title, fault, (protocol) => {
     const ensemble = connected(protocol)
+
     commitOnlyAtNode2(ensemble, ackers)
     read(ensemble, 3, 7)
     ensemble.deliverDirect()
     assert.equal(readable(ensemble, 3), [])
+
     ensemble.lose = () => false
     for (const id of all) ensemble.actor(id).slow = false
     for (const id of all) ensemble.sync(id)
@@ -78,15 +85,18 @@ for (const [fault, ackers, title] of [
 
 testRule(test, 'a read does not share an ASK that was already sent', 'read-shares-sent-ask', (protocol) => {
   const ensemble = connected(protocol)
+
   for (const number of [1, 2, 3]) read(ensemble, 3, number)
   ensemble.deliverDirect(2)
   assert.equal(readable(ensemble, 3), [1])
+
   ensemble.deliverDirect(2)
   assert.equal(readable(ensemble, 3), [1, 2, 3])
 })
 
 testRule(test, 'a repeated response does not count for a later ASK', 'late-index-counted', (protocol) => {
   const ensemble = connected(protocol)
+
   read(ensemble, 3, 1)
   ensemble.deliverDirect(1)
   const responses = [...ensemble.direct]
@@ -94,6 +104,7 @@ testRule(test, 'a repeated response does not count for a later ASK', 'late-index
   read(ensemble, 3, 2)
   ensemble.direct.splice(0, 1, ...responses)
   ensemble.deliverDirect()
+
   assert.equal(readable(ensemble, 3), [1])
 })
 
@@ -103,12 +114,14 @@ testRule(
   'index-after-later-promise',
   (protocol) => {
     const ensemble = connected(protocol)
+
     ensemble.view([1, 2])
     ensemble.submit(1, 'new')
     ensemble.deliver()
     read(ensemble, 3, 7)
     ensemble.deliverDirect()
     assert.equal(readable(ensemble, 3), [])
+
     ensemble.view(all)
     ensemble.deliver()
     ensemble.deliverDirect()
@@ -120,6 +133,7 @@ testRule(
 
 test('only a voter of the epoch counts, and only for the reader that it names', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
+
   read(ensemble, 3, 7)
   ensemble.deliverDirect(1)
   const [{ message }] = ensemble.direct.splice(0) as [(typeof ensemble.direct)[number]]
@@ -128,6 +142,7 @@ test('only a voter of the epoch counts, and only for the reader that it names', 
   ensemble.deliverDirect()
   ensemble.inject(3, 1, message)
   assert.equal(readable(ensemble, 3), [])
+
   ensemble.direct.push({ from: 1, to: 3, message })
   ensemble.deliverDirect()
   assert.equal(readable(ensemble, 3), [7])
@@ -135,11 +150,13 @@ test('only a voter of the epoch counts, and only for the reader that it names', 
 
 test('while a dead host stalls the ring, only the first read waits for the timeout', () => {
   const ensemble = connected()
+
   ensemble.actor(1).hung = true
   ensemble.lose = () => true
   read(ensemble, 3, 1)
   ensemble.deliverDirect()
   assert.equal(readable(ensemble, 3), [])
+
   ensemble.pass(askTimeoutMs)
   ensemble.deliverDirect()
   read(ensemble, 3, 2)
@@ -149,13 +166,16 @@ test('while a dead host stalls the ring, only the first read waits for the timeo
 
 test('if the channel delivers nothing, only the first read waits for the timeout', () => {
   const ensemble = connected()
+
   for (const number of [1, 2]) {
     read(ensemble, 3, number)
     ensemble.pass(askTimeoutMs)
   }
+
   read(ensemble, 3, 3)
   ensemble.deliver()
   assert.equal(readable(ensemble, 3), [1, 2, 3])
+
   ensemble.deliverDirect()
   ensemble.takeTranscript()
   read(ensemble, 3, 4)
@@ -164,44 +184,53 @@ test('if the channel delivers nothing, only the first read waits for the timeout
 
 test('a read that waits for slow disks is served by the ring', () => {
   const ensemble = connected()
+
   for (const id of [2, 3]) ensemble.actor(id).slow = true
   ensemble.submit(2, 'uncommitted')
   ensemble.deliver()
   read(ensemble, 3, 7)
   ensemble.deliverDirect()
   assert.equal(readable(ensemble, 3), [])
+
   ensemble.pass(askTimeoutMs)
   assert.equal([readable(ensemble, 3), ensemble.actor(3).wordsRead], [[7], []])
 })
 
 test('a read does not ask a voter that is catching up', () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
+
   ensemble.restartBlank(1)
   ensemble.connect(all)
   ensemble.view(all)
   ensemble.deliver()
   ensemble.takeTranscript()
   read(ensemble, 3, 7)
+
   assert.equal([ensemble.actor(1).state.active, ensemble.takeTranscript()], [false, ['3 > 2: ask']])
 })
 
 test('after an idle time, one read also checks the clock with a PROBE', () => {
   const ensemble = connected()
+
   ensemble.pass(60_000)
+
   for (const number of [1, 2]) {
     read(ensemble, 3, number)
     ensemble.deliverDirect()
     ensemble.deliver()
   }
+
   assert.equal([readable(ensemble, 3), count(ensemble.takeTranscript(), '3: probe')], [[1, 2], 1])
 })
 
 test('only the ring serves a read with `viaRing`', () => {
   const ensemble = connected()
+
   ensemble.input(3, { type: 'read', read: 1, viaRing: true })
   read(ensemble, 3, 2)
   ensemble.deliverDirect()
   assert.equal(readable(ensemble, 3), [2])
+
   ensemble.deliver()
   assert.equal(readable(ensemble, 3), [2, 1])
 })
@@ -212,12 +241,14 @@ test('a message that needs the order of the ring has no effect on the direct cha
   const { ballot } = state.epoch
   const from = ensemble.actor(1).state.self
   const before = JSON.stringify([state.promised, state.log.last, state.active, state.highestBallotNumber])
+
   for (const sample of [...Object.values(samples), ensemble.prepareFor(3, 1)]) {
     if (['ask', 'fetch'].includes(sample.type)) continue
     for (const message of [sample, { ...sample, ballot }]) {
       ensemble.input(3, { type: 'direct', received: { from, message } })
     }
   }
+
   assert.is(JSON.stringify([state.promised, state.log.last, state.active, state.highestBallotNumber]), before)
   assert.equal(ensemble.takeTranscript(), [])
 })
@@ -243,7 +274,9 @@ const inRing = (ensemble: Ensemble): string[] =>
 for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnapshot })) {
   test(`a joiner fetches ${name} without the ring`, () => {
     const ensemble = joining(limits)
+
     ensemble.deliverDirect()
+
     assertAllHave(ensemble, words)
     assert.equal(inRing(ensemble), [])
   })
@@ -251,16 +284,20 @@ for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnaps
 
 testRule(test, 'a donor keeps a FETCH that overtakes the INSTALL', 'early-fetch-dropped', (protocol) => {
   const ensemble = withNode3Behind({}, protocol)
+
   ensemble.connect(all)
   ensemble.view(all)
+
   ensemble.lose = (to, from, message) => {
     if (message.type !== 'install' || to !== 1) return false
     ensemble.inject(3, from, message)
     ensemble.deliverDirect()
     return false
   }
+
   ensemble.deliver()
   ensemble.deliverDirect()
+
   assertAllHave(ensemble, words)
 })
 
@@ -271,11 +308,13 @@ testRule(
   (protocol) => {
     const ensemble = joining(bySnapshot, protocol)
     const delayed: Parameters<Ensemble['inject']>[] = []
+
     ensemble.lose = (...delivery) => delivery[0] === 3 && delayed.push(delivery) > 0
     ensemble.submit(1, 'i')
     ensemble.deliver()
     ensemble.deliverDirect()
     assert.is(ensemble.words(3), `${words} i`)
+
     ensemble.lose = () => false
     for (const delivery of delayed) ensemble.inject(...delivery)
     ensemble.submit(1, 'j')
@@ -287,10 +326,12 @@ testRule(
 
 test('a transfer continues through the ring as soon as its connection closes', () => {
   const ensemble = joining(bySnapshot)
+
   ensemble.deliverDirect(2)
   ensemble.direct.length = 0
   ensemble.connect([1, 2])
   ensemble.deliver()
+
   assertAllHave(ensemble, words)
   assert.match(inRing(ensemble)[1] ?? '', /^1: snapshot at \d+, bytes from 8$/)
 })
@@ -301,7 +342,9 @@ testRule(
   'silent-donor-asked-directly',
   (protocol) => {
     const ensemble = joining(bySnapshot, protocol)
+
     ensemble.pass(defaultReplicaTimeouts.stallMs)
+
     assertAllHave(ensemble, words)
   },
 )
@@ -317,6 +360,7 @@ testRule(
       ensemble.view(all)
       ensemble.pass(ringOnlyMs)
       ensemble.connect(all)
+
       for (let step = 0; step < 20; step++) {
         ensemble.pass(25)
         const { joiner, takeoverMs } = ensemble.actor(3).state
@@ -328,9 +372,11 @@ testRule(
 
 test('a transfer returns to the direct channel if the donor was only slow', () => {
   const ensemble = joining(bySnapshot)
+
   ensemble.lose = (_, __, { type }) => type === 'fetch'
   ensemble.pass(defaultReplicaTimeouts.stallMs)
   ensemble.deliverDirect()
+
   assertAllHave(ensemble, words)
   assert.is(inRing(ensemble).length, 1)
 })

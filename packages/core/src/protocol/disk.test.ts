@@ -20,6 +20,7 @@ function withHungDisk(): Ensemble {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   return ensemble
 }
 
@@ -39,7 +40,9 @@ const rounds = (ensemble: Ensemble): number =>
 
 test('the entries that wait for a hanging disk are bounded while the other replicas commit', () => {
   const ensemble = withHungDisk()
+
   const { log, writes, active } = ensemble.actor(3).state
+
   assert.is(ensemble.words(1), words.join(' '))
   assert.not(active)
   assert.ok(writes.length <= limits.backlogEntriesMax + 2, `${writes.length} writes`)
@@ -49,11 +52,13 @@ test('the entries that wait for a hanging disk are bounded while the other repli
 test('the bytes that wait for a hanging disk are bounded', () => {
   const large = { backlogBytesMax: 1000 }
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: large }, 1, 2, 3)
+
   ensemble.actor(3).slow = true
   for (let i = 0; i < 20; i++) {
     ensemble.submit(1, 'w'.repeat(200))
     ensemble.deliver()
   }
+
   assert.not(ensemble.actor(3).state.active)
 })
 
@@ -64,6 +69,7 @@ test('a joiner gives up when too many chunks of a snapshot wait for its disk, an
     chunksInFlightMax: 4,
     backlogBytesMax: 100,
   })
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   ensemble.actor(3).slow = true
@@ -71,6 +77,7 @@ test('a joiner gives up when too many chunks of a snapshot wait for its disk, an
   const { state } = ensemble.actor(3)
   assert.is(state.joiner, null)
   assert.equal([state.backlog, state.partial?.bytes], [{ entries: 0, bytes: 120 }, 120])
+
   ensemble.takeTranscript()
   recover(ensemble)
   assert.not(ensemble.takeTranscript().some((line) => line.endsWith('bytes from 0')))
@@ -84,6 +91,7 @@ test('a joiner whose disk lags requests no chunks and starts no rounds', () => {
     chunksInFlightMax: 1,
     backlogBytesMax: 200,
   })
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   const actor = ensemble.actor(3)
@@ -92,9 +100,11 @@ test('a joiner whose disk lags requests no chunks and starts no rounds', () => {
   ensemble.pass(20_000)
   assert.is(actor.state.partial?.bytes, 120)
   assert.is(rounds(ensemble), 0)
+
   ensemble.sync(3, actor.waiting.length - 1)
   ensemble.pass(10)
   assert.is(actor.state.partial?.bytes, 180)
+
   recover(ensemble)
   assert.is(rounds(ensemble), 0)
   assertAllHave(ensemble, 'a b c d e f g h')
@@ -108,25 +118,30 @@ test('a joiner whose disk lags requests no chunks, even if its queue overflows',
     backlogBytesMax: 200,
     queuedBytesMax: 100,
   })
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   ensemble.actor(3).slow = true
   ensemble.deliver()
   const { state } = ensemble.actor(3)
   assert.ok(state.joiner?.waitsForDisk)
+
   ensemble.takeTranscript()
   for (const word of 'ijklmnop') {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   assert.ok(state.joiner?.overflowed)
   assert.not(ensemble.takeTranscript().some((line) => line.startsWith('3: fetch')))
+
   recover(ensemble)
   assertAllHave(ensemble, 'a b c d e f g h i j k l m n o p')
 })
 
 test('a joiner whose disk lags does not ask again for chunks that are late', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60, backlogBytesMax: 200 })
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   ensemble.actor(3).slow = true
@@ -136,6 +151,7 @@ test('a joiner whose disk lags does not ask again for chunks that are late', () 
   ensemble.takeTranscript()
   ensemble.pass(1000)
   assert.not(ensemble.takeTranscript().some((line) => line.startsWith('3: fetch')))
+
   ensemble.lose = () => false
   recover(ensemble)
   assertAllHave(ensemble, 'a b c d e f g h')
@@ -147,25 +163,31 @@ test('a joiner with a slow disk can receive a snapshot larger than its backlog l
     undefined,
     { snapshotIdleMs: 100 },
   )
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   const actor = ensemble.actor(3)
   actor.slow = true
   const isRestored = (): boolean => actor.notices.some(({ notice }) => notice === 'restored')
+
   for (let i = 0; i < 60 && !isRestored(); i++) {
     ensemble.submit(1, 'i')
     ensemble.pass(50)
     ensemble.sync(3, 1)
   }
+
   assert.ok(isRestored())
   assert.is(ensemble.takeTranscript().filter((line) => line.endsWith('bytes from 0')).length, 1)
+
   recover(ensemble)
   assert.is(ensemble.words(3), ensemble.words(1))
 })
 
 test('a slow disk is reported once', () => {
   const { notices } = withHungDisk().actor(3)
+
   const said = notices.filter(({ notice }) => notice === 'slow-disk')
+
   assert.equal(
     said.map((notice) => 'entries' in notice && notice.entries),
     [limits.backlogEntriesMax + 1],
@@ -174,25 +196,31 @@ test('a slow disk is reported once', () => {
 
 test('a replica asks for no round while its disk hangs', () => {
   const ensemble = withHungDisk()
+
   ensemble.takeTranscript()
   ensemble.pass(20_000)
+
   assert.is(rounds(ensemble), 0)
   assert.ok(ensemble.actor(1).state.active)
 })
 
 test('when everything is stored, a replica returns with a single round', () => {
   const ensemble = withHungDisk()
+
   ensemble.takeTranscript()
   recover(ensemble)
+
   assert.is(rounds(ensemble), 1)
   assertUpToDate(ensemble)
 })
 
 test('a replica returns only once all of its writes are stored', () => {
   const ensemble = withHungDisk()
+
   ensemble.takeTranscript()
   ensemble.sync(3, 10)
   assert.equal(ensemble.takeTranscript(), [])
+
   recover(ensemble)
   assertUpToDate(ensemble)
 })
@@ -201,9 +229,11 @@ test('a replica whose PROMISE waits for its disk sends no REFUSE, because the la
   const ensemble = withHungDisk()
   const { group, voters, commit, promised } = ensemble.actor(2).state
   const refusal = { ballot: promised, promised, reason: 'lost', group, voters, commit } as const
+
   ensemble.inject(1, 2, { type: 'refuse', ...refusal })
   ensemble.pass(5000)
   assert.is(rounds(ensemble), 1)
+
   recover(ensemble)
   assert.not(ensemble.takeTranscript().some((line) => line.endsWith('room')))
   assertUpToDate(ensemble)
@@ -211,24 +241,30 @@ test('a replica whose PROMISE waits for its disk sends no REFUSE, because the la
 
 test('without a view, a replica whose disk has caught up asks for no round', () => {
   const ensemble = withHungDisk()
+
   ensemble.input(3, { type: 'down' })
   ensemble.takeTranscript()
   ensemble.sync(3)
+
   assert.equal(ensemble.takeTranscript(), [])
 })
 
 test('a replica that asks for a round gives the coordinator the full takeover timeout', () => {
   const ensemble = withHungDisk()
+
   ensemble.pass(20_000)
   ensemble.sync(3)
+
   assert.ok(ensemble.actor(3).engine.deadlineMs > ensemble.now + 4 * defaultReplicaTimeouts.collectionMs)
 })
 
 test('a replica whose disk has caught up coordinates a round itself if the coordinator is dead', () => {
   const ensemble = withHungDisk()
+
   ensemble.actor(1).hung = true
   recover(ensemble)
   ensemble.pass(1000)
+
   assertUpToDate(ensemble)
   assert.ok(ensemble.actor(2).state.active)
 })
@@ -236,12 +272,14 @@ test('a replica whose disk has caught up coordinates a round itself if the coord
 test('a joiner whose disk hangs gives up, and keeps the committed entries that it received', () => {
   const keeping = { ...limits, retainedEntriesMax: 1000, chunkBytesMax: 240 }
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: keeping }, 1, 2, 3)
+
   ensemble.crash(3)
   ensemble.view([1, 2])
   for (const word of words) {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   ensemble.start(3)
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'entries')
@@ -250,18 +288,21 @@ test('a joiner whose disk hangs gives up, and keeps the committed entries that i
   const { joiner, commit, backlog } = ensemble.actor(3).state
   assert.is(joiner, null)
   assert.ok(backlog.entries <= 2 * limits.backlogEntriesMax && commit >= backlog.entries)
+
   recover(ensemble)
   assertUpToDate(ensemble)
 })
 
 test('a replica keeps the entries that it must still ack, even if a write of an earlier epoch still waits for the disk', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: { retainedEntriesMax: 1 } }, 1, 2, 3)
+
   // Node 3 is cut off, and its log grows. The next round removes these entries.
   ensemble.lose = (to, from) => (to === 3) !== (from === 3)
   for (const from of [3, 3, 3, 3, 3, 3, 3, 3, 1]) {
     ensemble.submit(from, 'word')
     ensemble.deliver()
   }
+
   ensemble.lose = () => false
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
@@ -272,13 +313,16 @@ test('a replica keeps the entries that it must still ack, even if a write of an 
     ensemble.submit(1, 'word')
     ensemble.deliver()
   }
+
   recover(ensemble)
+
   assert.is(ensemble.words(3), ensemble.words(1))
 })
 
 test('a replica that leaves its epoch because of a slow disk sets `possible` to its last sent ack (R7.5)', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: { backlogEntriesMax: 1 } }, 1, 2, 3)
   const { state } = ensemble.actor(3)
+
   ensemble.submit(1, 'word')
   ensemble.deliver(1)
   ensemble.actor(3).slow = true
@@ -287,6 +331,7 @@ test('a replica that leaves its epoch because of a slow disk sets `possible` to 
   for (let i = 0; i < 3; i++) {
     ensemble.inject(3, 1, { type: 'propose', ballot, body, payload: encodeBody(body) })
   }
+
   assert.not(state.active)
   assert.equal([state.certain, state.possible], [1, 2])
 })

@@ -34,8 +34,10 @@ export type Protocol = typeof product
 export interface EnsembleOptions {
   /** A list of node ids implies the policy `majority`. */
   readonly voters: readonly number[] | VoterSet
+
   /** Processes that may vote, although their nodes are not among `voters`. All others there are learners. */
   readonly standbys?: readonly number[]
+
   readonly protocol?: Protocol | undefined
   readonly limits?: Partial<ReplicaLimits>
   readonly timeouts?: Partial<ReplicaTimeouts>
@@ -44,6 +46,7 @@ export interface EnsembleOptions {
 interface Partition {
   readonly ids: readonly number[]
   readonly ring: RingId
+
   /** Messages that were sent and not yet delivered, in order. */
   readonly queue: { readonly from: number; readonly bytes: Uint8Array; readonly message: Message }[]
 }
@@ -61,16 +64,22 @@ export function runs(
 export class Ensemble {
   /** Processes by id. Process 102 is another process on node 2. */
   readonly actors = new Map<number, Actor>()
+
   /** Messages as `2: promise 1.1`, direct messages as `2 > 1: ask`, and notices as `3! adopted 1.1`. */
   readonly transcript: string[] = []
+
   /** Returns true if the message is lost on its way to the member `to`. */
   lose: (to: number, from: number, message: Message) => boolean = () => false
+
   /** Direct messages that were sent and not yet delivered. A test may reorder or drop them. */
   readonly direct: { readonly from: number; readonly to: number; readonly message: Message }[] = []
+
   /** Returns the reason that the transport of `to` reports when members leave its view. */
   reasonFor: (to: number) => LeaveReason = () => 'node-lost'
+
   /** Called for each new engine, before its first step. */
   onStart: (options: EngineOptions, engine: product.Engine) => void = () => {}
+
   now = 0
   readonly #options: EnsembleOptions
   #partitions: Partition[] = []
@@ -130,11 +139,13 @@ export class Ensemble {
       ...changes,
       stored,
     }
+
     const engine = new protocol.Engine(made)
     this.onStart(made, engine)
     const actor = new Actor(id, engine, machine, disk)
     this.actors.set(id, actor)
     this.#perform(actor, engine.start())
+
     // The engine needs the cluster time of the restored state. In the product, `replica/` reports it.
     if (stored !== null) this.#inputs.push({ actor, input: machine.report(incarnation) })
     this.#drain()
@@ -163,6 +174,7 @@ export class Ensemble {
   view(...groups: readonly (readonly number[])[]): void {
     const ids = new Set(groups.flat())
     this.#partitions = this.#partitions.filter((partition) => !partition.ids.some((id) => ids.has(id)))
+
     for (const each of groups) {
       this.#rings += 1n
       const partition = { ids: each, ring: { nodeid: each[0] as number, seq: this.#rings }, queue: [] }
@@ -175,6 +187,7 @@ export class Ensemble {
         this.step(id, { type: 'view', members, left, ring: partition.ring, nodeids })
       }
     }
+
     this.#flush()
   }
 
@@ -349,6 +362,7 @@ export class Ensemble {
       if (!this.actors.has(id) || this.lose(id, next.from, message)) continue
       this.step(id, { type: 'message', received: { from, message } })
     }
+
     for (const id of ids) if (this.actors.has(id)) this.step(id, { type: 'flush' })
   }
 
@@ -365,6 +379,7 @@ export class Ensemble {
         this.direct.push({ from: actor.id, to: output.to.pid, message: output.message })
         this.transcript.push(`${actor.id} > ${output.to.pid}: ${describeMessage(output.message)}`)
       }
+
       const input = actor.perform(output, (line) => this.transcript.push(line))
       if (input !== null) this.#inputs.push({ actor, input })
     }
@@ -398,6 +413,7 @@ export function withNode3Behind(
     ensemble.submit(1, word)
     ensemble.deliver()
   }
+
   ensemble.takeTranscript()
   return ensemble
 }

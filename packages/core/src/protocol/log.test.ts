@@ -26,8 +26,10 @@ async function collectLater(): Promise<void> {
 test('the memory of a forgotten payload is released, even if only a few are forgotten', async () => {
   const log = new Log()
   const payloads = [1, 2, 3].map(() => append(log))
+
   log.forget(2)
   await collectLater()
+
   assert.equal(
     payloads.map((payload) => payload.deref() !== undefined),
     [false, false, true],
@@ -40,13 +42,16 @@ test('short entries do not keep the buffers alive that they arrived in', () => {
   const fields = { origin: 1 as Incarnation, session: 1, first: 1, count: 1, lowest: 1, timeMs: 0 }
   const bodyAt = (index: number) =>
     ({ type: 'commands', ...fields, commands: new Uint8Array(100).fill(index) }) as const
+
   for (let index = 1; index <= 1000; index++) {
     const encoded = encodeBody(bodyAt(index))
+
     // As a message in Node's pool of 8 KiB, whose other contents are garbage.
     const payload = new Uint8Array(8192).subarray(0, encoded.length)
     payload.set(encoded)
     log.append(decodeBody(payload) as EntryBody, payload)
   }
+
   const entries = log.slice(0, 1000)
   const buffers = new Set(
     entries.flatMap(({ body, payload }) => [payload.buffer, (body as CommandsBody).commands.buffer]),
@@ -59,15 +64,19 @@ test('short entries do not keep the buffers alive that they arrived in', () => {
 
 test('entries keep their index while earlier ones are forgotten one by one', () => {
   const log = new Log()
+
   for (let timeMs = 1; timeMs <= 1000; timeMs++) {
     log.append({ type: 'tick', timeMs }, Uint8Array.of(timeMs % 256))
   }
+
   const chains = [log.chainAt(0), ...log.slice(0, 1000).map(({ chain }) => chain)]
+
   for (let index = 1; index < 1000; index++) {
     log.forget(index)
     assert.equal(log.entry(index + 1).body, { type: 'tick', timeMs: index + 1 })
     assert.is(log.chainAt(index), chains[index])
   }
+
   assert.is(log.last, 1000)
   assert.is(log.lastChain, chains[1000])
 })

@@ -30,9 +30,11 @@ function assertEqualLogs(ensemble: Ensemble): void {
 testRule(test, 'a PROPOSE of an earlier epoch is dropped', 'propose-without-ballot', (protocol) => {
   const ensemble = running(protocol)
   const late = propose(ensemble, 3, { type: 'tick', timeMs: 1 })
+
   ensemble.view(all)
   ensemble.deliver()
   ensemble.inject(1, 3, late)
+
   assertEqualLogs(ensemble)
 })
 
@@ -43,12 +45,14 @@ testRule(
   (protocol) => {
     const ensemble = running(protocol)
     const late = propose(ensemble, 3, { type: 'tick', timeMs: 1 })
+
     ensemble.view(all)
     ensemble.deliverUntil(({ type }, from) => type === 'promise' && from === 2)
     const { log } = ensemble.actor(2).state
     const promised = log.last
     ensemble.inject(2, 3, late)
     assert.is(log.last, promised)
+
     ensemble.deliver()
     assertEqualLogs(ensemble)
   },
@@ -57,8 +61,10 @@ testRule(
 testRule(test, 'a new ring of the same members ends the epoch', 'no-view-at-totem', (protocol) => {
   const ensemble = running(protocol)
   const before = ensemble.actor(1).state.epoch.ballot.number
+
   ensemble.view(all)
   ensemble.deliver()
+
   assertEqualLogs(ensemble)
   assert.ok(ensemble.actor(1).state.epoch.ballot.number > before)
 })
@@ -69,6 +75,7 @@ testRule(
   'longest-of-highest-epoch',
   (protocol) => {
     const ensemble = running(protocol)
+
     // Node 1 appends two entries that the others miss. Nodes 2 and 3 append and commit another entry.
     const alone = (to: number, from: number): boolean => (to === 1) !== (from === 1)
     ensemble.lose = alone
@@ -77,6 +84,7 @@ testRule(
     ensemble.submit(2, 'committed')
     ensemble.deliver()
     assert.is(ensemble.words(3), 'committed')
+
     ensemble.lose = () => false
     ensemble.view(all)
     ensemble.deliver()
@@ -92,9 +100,11 @@ testRule(
   (protocol) => {
     const ensemble = Ensemble.started({ voters: all, protocol }, ...all)
     let missed = 0
+
     ensemble.lose = (to, from, { type }) => to === 2 && from === 3 && type === 'promise' && missed++ === 0
     ensemble.view(all)
     ensemble.deliver()
+
     assert.ok(missed > 0)
     assertEqualLogs(ensemble)
   },
@@ -102,6 +112,7 @@ testRule(
 
 testRule(test, 'a late PROMISE starts a round at once', 'late-promise-ignored', (protocol) => {
   const ensemble = running(protocol)
+
   ensemble.actor(3).slow = true
   ensemble.view(all)
   ensemble.pass(60)
@@ -109,6 +120,7 @@ testRule(test, 'a late PROMISE starts a round at once', 'late-promise-ignored', 
     all.map((id) => ensemble.actor(id).state.active),
     [true, true, false],
   )
+
   ensemble.actor(3).slow = false
   ensemble.sync(3)
   ensemble.deliver()
@@ -137,9 +149,12 @@ const isEntries = ({ type }: Message): boolean => type === 'entries'
 
 testRule(test, 'a joiner commits no more than its donor has committed', 'donor-beyond-commit', (protocol) => {
   const ensemble = behind(protocol)
+
   ensemble.deliverUntil(isEntries)
   ensemble.deliver(1)
-  const [donor, joiner] = [ensemble.actor(1).state.commit, ensemble.actor(3).state.commit]
+
+  const donor = ensemble.actor(1).state.commit
+  const joiner = ensemble.actor(3).state.commit
   assert.ok(joiner <= donor, `the joiner has committed ${joiner}, the donor ${donor}`)
 })
 
@@ -149,12 +164,14 @@ testRule(
   'transfer-chain-unchecked',
   (protocol) => {
     const ensemble = behind(protocol)
+
     ensemble.deliverUntil(isEntries)
     const { commit, promised } = ensemble.actor(3).state
     const body: TickBody = { type: 'tick', timeMs: 7 }
     const entries = [{ body, payload: encodeBody(body) }]
     const from = { index: commit, chain: 12_345 as Chain }
     ensemble.inject(3, 1, { type: 'entries', ballot: promised, from, commit: commit + 1, entries })
+
     assert.is(ensemble.actor(3).state.commit, commit)
   },
 )
@@ -162,14 +179,17 @@ testRule(
 testRule(test, 'a joiner starts no takeover while it makes progress', 'takeover-never-reset', (protocol) => {
   const limits = { chunkBytesMax: 1, chunksInFlightMax: 1 }
   const ensemble = Ensemble.running({ voters: all, limits, protocol }, ...all)
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   for (let word = 0; word < 12; word++) {
     ensemble.submit(1, String(word))
     ensemble.deliver()
   }
+
   ensemble.takeTranscript()
   ensemble.view(all)
+
   // The transfer takes longer than the takeover timeout, but the chunks arrive at short intervals.
   for (let chunk = 0; chunk < 10; chunk++) {
     ensemble.deliverUntil(isEntries)
@@ -177,18 +197,22 @@ testRule(test, 'a joiner starts no takeover while it makes progress', 'takeover-
     ensemble.now += 100
     ensemble.input(3, { type: 'time' })
   }
+
   ensemble.deliver()
+
   assertEqualLogs(ensemble)
   assert.not(ensemble.takeTranscript().some((line) => line.startsWith('3: prepare')))
 })
 
 testRule(test, 'a learner cuts entries that the voters never received', 'tail-not-cut', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, 1, 2, 3, 4, 5)
+
   ensemble.lose = (to, _, { type }) => type === 'propose' && to < 4
   ensemble.submit(5, 'lost')
   ensemble.deliver()
   ensemble.lose = () => false
   assert.is(ensemble.actor(4).state.log.last, 2)
+
   ensemble.crash(5)
   ensemble.view([1, 2, 3, 4])
   ensemble.takeTranscript()
@@ -200,9 +224,11 @@ testRule(test, 'a learner cuts entries that the voters never received', 'tail-no
 
 testRule(test, "a learner's ack does not count towards a majority", 'learners-acks-count', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, 1, 2, 3, 4)
+
   ensemble.lose = (to) => to === 2 || to === 3
   ensemble.submit(1, 'lost')
   ensemble.deliver()
+
   assert.is(ensemble.actor(4).state.log.last, 2)
   assert.is(ensemble.words(1), '')
 })
@@ -213,6 +239,7 @@ testRule(
   'possible-for-certain',
   (protocol) => {
     const ensemble = running(protocol)
+
     // Each node receives only its own messages. Node 3 then crashes, so the others cannot know what it has
     // acked.
     ensemble.lose = (to, from) => to !== from
@@ -222,10 +249,12 @@ testRule(
     ensemble.deliverUntil(({ type }, from) => type === 'ack' && from === 2)
     ensemble.lose = () => false
     ensemble.crash(3)
+
     // After the restart, node 2 no longer knows what it had acked.
     ensemble.start(2, {}, ensemble.crash(2))
     ensemble.view([1, 2])
     ensemble.deliver()
+
     assert.ok(ensemble.actor(1).state.active)
     assert.is(ensemble.words(2).split(' ')[0], 'acked')
   },

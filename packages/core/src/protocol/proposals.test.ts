@@ -16,24 +16,29 @@ testRule(
   'no-resend-at-session',
   (protocol) => {
     const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
     ensemble.submit(2, 'early')
     ensemble.view([1, 2, 3])
     ensemble.deliver()
+
     assert.is(ensemble.words(3), 'early')
   },
 )
 
 test('a command withdrawn before it is sent leaves no gap in the numbers', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.submit(2, 'first', 'second', 'third')
   ensemble.input(2, { type: 'withdraw', request: 2 })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assert.is(ensemble.words(3), 'first third')
 })
 
 test('commands wait for a larger batch while others are in flight', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   const sent = (...commands: readonly string[]): number => {
     ensemble.submit(3, ...commands)
     return proposals(ensemble, 3).length
@@ -41,8 +46,10 @@ test('commands wait for a larger batch while others are in flight', () => {
   // When `a` and `b` are in flight, `c` waits for another command.
   assert.equal([sent('a'), sent('b'), sent('c'), sent('d')], [1, 1, 0, 1])
   assert.is(sent('e'), 0)
+
   ensemble.deliver()
   assert.is(ensemble.words(1), 'a b c d e')
+
   ensemble.takeTranscript()
   const long = 'f'.repeat(200)
   assert.is(sent(...Array(100).fill('short')), 1)
@@ -53,6 +60,7 @@ test('commands wait for a larger batch while others are in flight', () => {
 
 test('in a new epoch, commands without a result are sent again, unless they are already in the log', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   for (const id of [1, 2, 3]) ensemble.actor(id).slow = true
   ensemble.submit(3, 'stands')
   ensemble.deliver()
@@ -62,12 +70,14 @@ test('in a new epoch, commands without a result are sent again, unless they are 
   for (const id of [1, 2, 3]) ensemble.sync(id)
   ensemble.takeTranscript()
   ensemble.deliver()
+
   assert.equal(proposals(ensemble, 3), ['3: propose commands'])
   assert.is(ensemble.words(1), 'stands lost')
 })
 
 test('commands that had no effect, because an earlier one was missing, are sent again at most once per epoch', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   for (const id of [1, 2]) ensemble.actor(id).slow = true
   ensemble.submit(3, 'one')
   ensemble.submit(3, 'two')
@@ -79,6 +89,7 @@ test('commands that had no effect, because an earlier one was missing, are sent 
   }
   ensemble.input(3, applied)
   assert.equal(proposals(ensemble, 3), ['3: propose commands'])
+
   ensemble.input(3, applied)
   assert.equal(proposals(ensemble, 3), [])
 })
@@ -92,23 +103,29 @@ function stuck(limits: Partial<ReplicaLimits>): Ensemble {
 
 test('an epoch that commits nothing receives a bounded number of entries', () => {
   const ensemble = stuck({ uncommittedEntriesMax: 5 })
+
   for (let number = 1; number <= 50; number++) {
     ensemble.submit(3, `w${number}`)
     ensemble.deliver()
   }
+
   assert.is(ensemble.actor(3).state.log.last, 6)
+
   for (const id of [1, 2]) {
     ensemble.actor(id).slow = false
     ensemble.sync(id)
   }
+
   ensemble.deliver()
   assert.is(ensemble.actor(1).machine.words.length, 50)
 })
 
 test('an epoch that commits nothing receives only one tick, even if timers have been due for an hour', () => {
   const ensemble = stuck({})
+
   for (const id of [1, 2, 3]) ensemble.actor(id).state.nextTimerMs = 0
   ensemble.pass(3_600_000)
+
   const { log, commit } = ensemble.actor(3).state
   assert.is(commit, 1)
   assert.is(log.last, 2)
@@ -117,13 +134,16 @@ test('an epoch that commits nothing receives only one tick, even if timers have 
 test('no second tick is sent while one waits for the transport', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const { state } = ensemble.actor(1)
+
   state.nextTimerMs = 0
   for (let i = 0; i < 50; i++) {
     ensemble.now += 100
     ensemble.input(1, { type: 'time' })
   }
+
   assert.equal(ensemble.takeTranscript(), ['1: propose tick'])
   assert.is(ensemble.actor(1).engine.deadlineMs, Number.POSITIVE_INFINITY)
+
   ensemble.deliver()
   assert.is(state.commit, 2)
   assert.not(state.tickInFlight)
@@ -131,11 +151,14 @@ test('no second tick is sent while one waits for the transport', () => {
 
 test('ticks do not count towards the limit of uncommitted commands', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: { uncommittedEntriesMax: 3 } }, 1, 2, 3)
+
   for (let i = 0; i < 10; i++) {
     ensemble.actor(1).state.nextTimerMs = 0
     ensemble.pass(1000)
   }
+
   assert.ok(ensemble.takeTranscript().filter((line) => line === '1: propose tick').length >= 10)
+
   ensemble.submit(1, 'word')
   ensemble.deliver()
   assert.is(ensemble.words(2), 'word')
@@ -146,18 +169,21 @@ test('ticks do not count towards the limit of uncommitted commands', () => {
 
 test('commands beyond the window wait until lower ones are applied', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
+
   for (const id of [1, 2, 3]) ensemble.start(id).machine.openCommandsMax = 2
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   ensemble.submit(1, 'a', 'b', 'c', 'd', 'e')
   const { open, waiting } = ensemble.actor(1).state
   assert.equal([open.size, waiting.size], [2, 3])
+
   ensemble.deliver()
   assert.is(ensemble.words(3), 'a b c d e')
 })
 
 test('commands that are sent again respect a window that has become smaller', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.lose = (_, __, { type }) => type === 'propose'
   ensemble.submit(1, 'a', 'b', 'c', 'd', 'e')
   ensemble.deliver()
@@ -167,6 +193,7 @@ test('commands that are sent again respect a window that has become smaller', ()
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'propose')
   assert.equal(ensemble.actor(1).state.unsent, [3, 4, 5])
+
   ensemble.deliver()
   assert.is(ensemble.words(3), 'a b c d e')
 })

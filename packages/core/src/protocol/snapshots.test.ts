@@ -20,9 +20,11 @@ const test = suite('snapshots')
 
 test('a donor that no longer has the entries sends a snapshot, and no more chunks than requested', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60, chunksInFlightMax: 2 })
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   assertAllHave(ensemble, 'a b c d e f g h')
+
   const said = ensemble.takeTranscript().filter((line) => /^[13]: (snapshot|fetch|entries)/.test(line))
   assert.equal(said.slice(0, 4), [
     '3: fetch from 1',
@@ -55,7 +57,9 @@ testRule(
   'queue-not-dropped',
   (protocol) => {
     const ensemble = snapshotBeyondBase(protocol)
+
     const said = ensemble.takeTranscript()
+
     assert.is(count(said, '2: snapshot at 12'), 1)
     assert.is(said.filter((line) => line.includes('refuse')).length, 0)
     assertAllHave(ensemble, 'a b c d e f g h meanwhile')
@@ -65,12 +69,15 @@ testRule(
 testRule(test, 'restoring a snapshot does not change the epoch', 'snapshot-brings-epoch', (protocol) => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 }, protocol)
   const { epoch } = ensemble.actor(3).state
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'snapshot')
+
   // Move the base one entry beyond the snapshot. The joiner then restores the snapshot, but cannot adopt the
   // epoch yet.
   const { installed } = ensemble.actor(3).state
   assert.ok(installed)
+
   Object.assign(installed.install, { base: installed.install.base + 1 })
   ensemble.deliver(1)
   assert.is(ensemble.actor(3).state.commit, 10)
@@ -80,21 +87,26 @@ testRule(test, 'restoring a snapshot does not change the epoch', 'snapshot-bring
 /** Node 3 has received 120 bytes of node 1's snapshot. */
 function withPartial(): Ensemble {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60, chunksInFlightMax: 1 })
+
   ensemble.lose = (_, __, { type }) => type === 'ack'
   ensemble.view([1, 2, 3])
   let chunks = 0
   ensemble.deliverUntil(({ type }) => type === 'snapshot' && ++chunks === 3)
+
   assert.is(ensemble.actor(3).state.partial?.bytes, 120)
+
   ensemble.lose = () => false
   return ensemble
 }
 
 test('a partly received snapshot is kept across views and resumed', () => {
   const ensemble = withPartial()
+
   ensemble.view([1, 3], [2])
   ensemble.takeTranscript()
   ensemble.deliver()
   assert.is(ensemble.words(3), 'a b c d e f g h')
+
   const said = ensemble.takeTranscript()
   assert.is(count(said, '1: snapshot at 10, bytes from 0'), 0)
   assert.is(count(said, '1: snapshot at 10, bytes from 120'), 1)
@@ -102,20 +114,25 @@ test('a partly received snapshot is kept across views and resumed', () => {
 
 test('a snapshot starts over if its donor is gone and the other donors have encoded fewer bytes than the joiner has received', () => {
   const ensemble = withPartial()
+
   ensemble.view([2, 3], [1])
   ensemble.deliver()
+
   assert.is(ensemble.words(3), 'a b c d e f g h')
 })
 
 test('a snapshot is resumed after a pause of its donor, although another donor offers its own', () => {
   const ensemble = withPartial()
   const { state } = ensemble.actor(3)
+
   ensemble.actor(1).hung = true
   ensemble.takeTranscript()
   while (!ensemble.takeTranscript().some((line) => line.startsWith('2: snapshot at 10, bytes from 0'))) {
     ensemble.pass(50)
   }
+
   assert.ok((state.partial?.bytes ?? 0) >= 120)
+
   ensemble.actor(1).hung = false
   ensemble.pass(1000)
   assert.is(ensemble.words(3), 'a b c d e f g h')
@@ -124,6 +141,7 @@ test('a snapshot is resumed after a pause of its donor, although another donor o
 
 test('a partly received snapshot of a diverged state is replaced by that of another donor', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60, chunksInFlightMax: 1 })
+
   // The state of node 1 has diverged.
   ensemble.actor(1).machine.words.push(...'x'.repeat(95))
   ensemble.lose = (_, __, { type }) => type === 'ack'
@@ -131,6 +149,7 @@ test('a partly received snapshot of a diverged state is replaced by that of anot
   const { state } = ensemble.actor(3)
   const whole = ensemble.actor(2).machine.snapshot().length
   ensemble.deliverUntil(({ type }) => type === 'snapshot' && (state.partial?.bytes ?? 0) > whole)
+
   // Node 2 encodes its whole snapshot for node 4.
   ensemble.start(4)
   ensemble.lose = () => false
@@ -138,12 +157,14 @@ test('a partly received snapshot of a diverged state is replaced by that of anot
   ensemble.pass(500)
   ensemble.view([2, 3], [1], [4])
   ensemble.pass(2000)
+
   assert.ok(state.active)
   assert.is(ensemble.words(3), 'a b c d e f g h')
 })
 
 test('a FETCH cannot make a donor encode much of a snapshot at once', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 20, chunksInFlightMax: 1 })
+
   ensemble.view([1, 2, 3])
   let fetch: Fetch | undefined
   ensemble.deliverUntil((message) => {
@@ -152,11 +173,13 @@ test('a FETCH cannot make a donor encode much of a snapshot at once', () => {
   })
   const { donor } = ensemble.actor(1).state
   assert.ok(fetch && donor)
+
   const made = donor.chunks.length
   for (const bytes of [60, 1e9]) {
     ensemble.actor(1).state.installed?.chunksFor.splice(0)
     ensemble.inject(1, 3, { ...fetch, partial: { ...donor.at, bytes } })
   }
+
   assert.is(donor.chunks.length, made)
 })
 
@@ -167,10 +190,12 @@ test('a joiner drops a partly received snapshot once it has received the entries
   const versions = { protocol: 1, machine: 1, names: [] }
   const { self, source } = ensemble.actor(1).state
   const donor = self.incarnation
+
   state.partial = { at, versions, source, donor, bytes: 50, digest: new RunningDigest(), stalls: 0 }
   ensemble.actor(3).incoming.push(...new Uint8Array(50))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assertAllHave(ensemble, 'a b c d e f g h')
   assert.is(state.partial, null)
   assert.equal(ensemble.actor(3).incoming, [])
@@ -178,12 +203,14 @@ test('a joiner drops a partly received snapshot once it has received the entries
 
 test('a partly received snapshot is replaced only if no donor continues it, and only by a snapshot from the donor that was asked last', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60, chunksInFlightMax: 1 })
+
   ensemble.view([1, 2, 3])
   let chunks = 0
   ensemble.deliverUntil(({ type }) => type === 'snapshot' && ++chunks === 2)
   const { state } = ensemble.actor(3)
   const { partial, installed } = state
   assert.ok(partial && installed)
+
   const chunk = {
     type: 'snapshot',
     ballot: installed.install.ballot,
@@ -195,11 +222,14 @@ test('a partly received snapshot is replaced only if no donor continues it, and 
     bytes: new Uint8Array(60),
     digest: null,
   } as const
+
   ensemble.inject(3, 1, chunk)
   assert.is(state.partial?.at.index, 10)
+
   partial.stalls = 2
   ensemble.inject(3, 2, chunk)
   assert.is(state.partial?.at.index, 10)
+
   ensemble.inject(3, 1, chunk)
   assert.is(state.partial?.at.index, 11)
 })
@@ -209,11 +239,13 @@ testRule(test, 'chunks of different snapshots are not combined', 'chunks-of-any-
     { retainedEntriesMax: 2, chunkBytesMax: 60, chunksInFlightMax: 1 },
     protocol,
   )
+
   ensemble.view([1, 2, 3])
   let chunks = 0
   ensemble.deliverUntil(({ type }) => type === 'snapshot' && ++chunks === 2)
   const { partial, installed } = ensemble.actor(3).state
   assert.ok(partial && installed)
+
   ensemble.inject(3, 1, {
     type: 'snapshot',
     ballot: installed.install.ballot,
@@ -225,17 +257,20 @@ testRule(test, 'chunks of different snapshots are not combined', 'chunks-of-any-
     bytes: new Uint8Array(60),
     digest: null,
   })
+
   assert.is(ensemble.actor(3).state.partial?.bytes, 60)
 })
 
 test('digests that were received before a snapshot do not confirm the restored state', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 })
   const { state } = ensemble.actor(3)
+
   ensemble.input(3, { type: 'digest', index: 1, digest: 7 })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   const { source } = ensemble.actor(1).state
   assert.is(state.source, source)
+
   for (const id of [1, 2]) ensemble.input(id, { type: 'digest', index: 1, digest: 7 })
   ensemble.deliver()
   assert.is(state.source, source)
@@ -248,6 +283,7 @@ test('a very slow joiner does not make its donor keep the log for ever', () => {
     chunkBytesMax: 20,
     chunksInFlightMax: 1,
   })
+
   ensemble.view([1, 2, 3])
   let chunks = 0
   ensemble.deliverUntil(({ type }) => type === 'snapshot' && ++chunks === 3)
@@ -255,12 +291,15 @@ test('a very slow joiner does not make its donor keep the log for ever', () => {
   ensemble.deliver()
   const { state } = ensemble.actor(1)
   assert.ok(state.donor)
+
   for (let i = 0; i < 60; i++) {
     ensemble.submit(1, `word ${i}`)
     ensemble.deliver()
     assert.ok(state.log.bytes <= 1200, `${state.log.bytes} bytes are kept`)
   }
+
   assert.is(state.donor, null)
+
   ensemble.lose = () => false
   ensemble.pass(3000)
   assert.is(ensemble.words(3), ensemble.words(1))
@@ -280,16 +319,19 @@ function snapshotSteps(ensemble: Ensemble, id: number): boolean[] {
     if (whole) found.push(outputs.some((output) => output.type === 'persist' && output.snapshot !== null))
     return outputs
   }
+
   return found
 }
 
 test('the step that completes a snapshot also makes it the current one', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60 })
   const found = snapshotSteps(ensemble, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   const { commit, log } = ensemble.actor(3).state
   ensemble.step(3, { type: 'compact', at: { index: commit, chain: log.lastChain } })
+
   assert.equal(found, [true, true])
 })
 
@@ -297,9 +339,11 @@ test("the write of a replica's own snapshot includes `commit`, and deletes no en
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 })
   const { state, disk } = ensemble.actor(1)
   const writes: PersistOutput[] = []
+
   disk.write = (write) => void writes.push(write)
   const at = { index: state.commit, chain: state.log.lastChain }
   ensemble.step(1, { type: 'compact', at })
+
   const [write] = writes
   assert.equal([write?.snapshot, write?.record.commit], [at, at.index])
   assert.is(write?.forget, state.log.start)

@@ -16,6 +16,7 @@ export function testRule(
   scenario: (protocol?: Protocol) => void,
 ): void {
   test(name, () => scenario())
+
   test(`… which fails with the seeded fault '${fault}'`, async () => {
     const protocol = await importFaulty(fault, 'protocol/engine.ts')
     await assertNoticed(fault, () => scenario(protocol))

@@ -38,6 +38,7 @@ class Nodes {
       for (const id of this.ensemble.actors.keys()) {
         this.ensemble.input(id, { type: 'wall', offsetMs: this.#offsetMs(id) })
       }
+
       this.ensemble.deliver()
     }
   }
@@ -85,7 +86,9 @@ testRule(
   'clocks-not-reported',
   (protocol) => {
     const nodes = new Nodes({ 1: -90_000, 2: -90_000, 3: -90_000 }, { protocol })
+
     assertAhead(nodes, -90_000)
+
     Object.assign(nodes.errorsMs, { 1: 0, 2: 0, 3: 0 })
     nodes.pass(1)
     assertRight(nodes)
@@ -109,10 +112,13 @@ for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs]) {
   for (const id of [1, 2, 3]) {
     test(`one wrong clock of three has no effect (node ${id}, ${wrongMs} ms ahead)`, () => {
       const nodes = new Nodes({ 1: 0, 2: 0, 3: 0, [id]: wrongMs })
+
       assertRight(nodes)
+
       nodes.errorsMs[id] = 0
       nodes.pass(1)
       assertRight(nodes)
+
       nodes.errorsMs[id] = wrongMs
       nodes.pass(1)
       assertRight(nodes)
@@ -122,19 +128,24 @@ for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs]) {
 
 test('the clock of a learner has no effect', () => {
   const nodes = new Nodes({ 1: 0, 4: hourMs, 5: hourMs }, { voters: [1] })
+
   nodes.errorsMs[4] = 2 * hourMs
   nodes.pass(20)
+
   assert.is(nodes.reports(), 0)
   assertRight(nodes)
 })
 
 test("a learner on a voter's node does not hide the voter's clock", () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
+
   ensemble.start(2, { mayVote: false })
+
   // Processes 2 and 102 run on node 2. Process 102 is the voter.
   for (const id of [1, 102, 3]) ensemble.start(id)
   ensemble.view([2, 1, 102, 3])
   ensemble.deliver()
+
   const { clocks } = ensemble.actor(1).machine.timeOfDay
   assert.equal(
     clocks,
@@ -144,37 +155,45 @@ test("a learner on a voter's node does not hide the voter's clock", () => {
 
 test('one wrong clock has no effect while another node is down', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
+
   nodes.ensemble.crash(3)
   nodes.ensemble.view([1, 2])
   nodes.errorsMs[1] = hourMs
   nodes.pass(1)
+
   assertRight(nodes)
 })
 
 test('a new view updates the time of day from the wall clocks of its voters', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
   const disks = [1, 2, 3].map((id) => nodes.ensemble.crash(id))
+
   for (const id of [1, 2, 3]) nodes.ensemble.start(id, { wallOffsetMs: rightMs + hourMs }, disks[id - 1])
   nodes.ensemble.view([1, 2, 3])
   nodes.ensemble.deliver()
+
   assertAhead(nodes, hourMs)
 })
 
 test('an idle group writes nothing while no clock changes', () => {
   const nodes = new Nodes({ 1: 0, 2: 100, 3: hourMs })
   const before = nodes.ensemble.actor(1).state.log.last
+
   nodes.pass(3600)
+
   assert.is(nodes.ensemble.actor(1).state.log.last, before)
   assert.equal(nodes.ensemble.takeTranscript(), ['3! wrong-clock'])
 })
 
 test('differences of some milliseconds between the members cause no entries', () => {
   const nodes = new Nodes({ 1: 0, 2: 30, 3: -30 })
+
   for (let round = 0; round < 20; round++) {
     nodes.ensemble.view([1, 2, 3])
     nodes.ensemble.passSlowly(400, () => 10)
     nodes.pass(5, () => nodes.ensemble.submit((round % 3) + 1, 'word'))
   }
+
   assert.is(nodes.reports(), 0)
 })
 
@@ -185,6 +204,7 @@ testRule(
   (protocol) => {
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
     const { ensemble } = nodes
+
     // After this command, the disks also store that the first VIEW entry is committed. So node 3 applies that
     // entry as soon as it restarts.
     ensemble.submit(1, 'word')
@@ -198,6 +218,7 @@ testRule(
     nodes.pass(3)
     for (const id of [1, 2]) ensemble.sync(id)
     ensemble.deliver()
+
     assert.is(ensemble.actor(3).machine.timeOfDay.clocks.find(({ nodeid }) => nodeid === 3)?.aheadMs, hourMs)
     assert.is(nodes.reports(), 0)
   },
@@ -211,6 +232,7 @@ testRule(
     // With a shorter timeout, a second round would begin, for which the PROMISEs wait only briefly.
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol, timeouts: { collectionMs: 500 } })
     const { ensemble } = nodes
+
     for (const id of [2, 3]) ensemble.actor(id).slow = true
     ensemble.view([1, 2, 3])
     ensemble.pass(400)
@@ -218,7 +240,9 @@ testRule(
       ensemble.actor(id).slow = false
       ensemble.sync(id)
     }
+
     nodes.pass(5)
+
     assert.ok(ensemble.actor(1).state.active)
     assert.is(nodes.reports(), 0)
   },
@@ -230,10 +254,12 @@ testRule(
   'clock-reports-unlimited',
   (protocol) => {
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
+
     nodes.pass(600, (second) => {
       nodes.errorsMs[2] = (second % 2) * hourMs
     })
     assert.ok(nodes.reports() <= 66)
+
     nodes.errorsMs[2] = 0
     nodes.pass(60)
     assert.equal(nodes.ensemble.actor(1).machine.timeOfDay.clocks[1]?.aheadMs, 0)
@@ -242,10 +268,12 @@ testRule(
 
 test('an epoch that commits nothing receives at most one CLOCK entry of each voter', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
+
   for (const id of [2, 3]) nodes.ensemble.actor(id).slow = true
   nodes.pass(600, (second) => {
     for (const id of [1, 2, 3]) nodes.errorsMs[id] = second * hourMs
   })
+
   assert.ok(nodes.reports() <= 3)
 })
 
@@ -271,7 +299,9 @@ for (const [from, nodeid] of [
     (protocol?: Protocol) => {
       const { ensemble } = new Nodes({ 1: 0, 2: 0, 3: 0, 4: 0 }, { protocol })
       const { last } = ensemble.actor(1).state.log
+
       propose(ensemble, from, nodeid)
+
       for (const id of [1, 2, 3, 4]) assert.is(ensemble.actor(id).state.log.last, last)
     },
   )
@@ -279,14 +309,17 @@ for (const [from, nodeid] of [
 
 test("a replica reports once that its node's clock is wrong, and again only if the clock was right in between", () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: -2 * hourMs })
+
   nodes.pass(100)
   assert.equal(
     [1, 2, 3].map((id) => nodes.warnings(id)),
     [[], [], [-2]],
   )
+
   nodes.errorsMs[3] = 30_000
   nodes.pass(20)
   assert.equal(nodes.warnings(3), [])
+
   nodes.errorsMs[3] = hourMs
   nodes.pass(20)
   assert.equal(nodes.warnings(3), [1])
@@ -294,8 +327,10 @@ test("a replica reports once that its node's clock is wrong, and again only if t
 
 test('correcting the clocks of all nodes causes no warning', () => {
   const nodes = new Nodes({ 1: hourMs, 2: hourMs, 3: hourMs })
+
   Object.assign(nodes.errorsMs, { 1: 0, 2: 0, 3: 0 })
   nodes.pass(20)
+
   for (const id of [1, 2, 3]) assert.equal(nodes.warnings(id), [])
 })
 
@@ -310,8 +345,10 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
     nodes.pass(5)
     return [...ensemble.actors.values()].map(({ state }) => classifyClock(state))
   }
+
   ensemble.pass(2 * hourMs)
   start(1, -hourMs)
+
   assert.equal(start(2, 0), ['right', 'disputed'])
   assert.match(JSON.stringify(ensemble.actor(2).notices), 'either may be wrong')
   assert.equal(start(3, 0), ['wrong', 'right', 'right'])

@@ -15,6 +15,7 @@ import { estimateTime, leapMsMax } from './time.ts'
 const test = suite('cluster time')
 
 const hourMs = 3_600_000
+
 /** Time of all wall clocks at the beginning of a test. */
 const beginMs = 1000
 
@@ -79,7 +80,9 @@ for (const wrongMs of [0, oldMs, Date.UTC(2036, 0), 2 ** 60]) {
   for (const wrongId of [1, 2, 3]) {
     test(`a wrong wall clock on node ${wrongId} has no effect at bootstrap (${wrongMs} ms since 1970)`, () => {
       const walls = [rightMs, rightMs, rightMs].with(wrongId - 1, wrongMs)
+
       const ensemble = groupWithWallClocks(...walls)
+
       for (const id of [1, 2, 3]) assert.is(timeAt(ensemble, id), rightMs)
     })
   }
@@ -96,18 +99,21 @@ test('cluster time begins with the earlier of two wall clocks', () => {
 
 test('a coordinator that lost its store does not set cluster time by its wall clock', () => {
   const ensemble = running()
+
   ensemble.crash(1)
   ensemble.view([2, 3])
   ensemble.deliver()
   ensemble.start(1, { wallOffsetMs: hourMs })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assert.is(ensemble.actor(2).state.epoch.ballot.nodeid, 1)
   assertNear(gainedMs(ensemble, 2), 0)
 })
 
 test('a replica that restarts from a snapshot does not set cluster time by its wall clock', () => {
   const ensemble = running({ retainedEntriesMax: 1 })
+
   ensemble.crash(3)
   ensemble.view([1, 2])
   passSeconds(ensemble, 10, 1)
@@ -116,6 +122,7 @@ test('a replica that restarts from a snapshot does not set cluster time by its w
   ensemble.deliver()
   ensemble.start(3, { wallOffsetMs: hourMs }, ensemble.crash(3))
   assert.ok(ensemble.actor(3).state.log.start > 1)
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   ensemble.submit(3, 'word')
@@ -126,11 +133,13 @@ test('a replica that restarts from a snapshot does not set cluster time by its w
 test('a coordinator that restarts with its disk continues the time of the others', () => {
   const ensemble = running()
   const disk = ensemble.crash(1)
+
   ensemble.view([2, 3])
   ensemble.pass(60_000)
   ensemble.start(1, {}, disk)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assert.is(ensemble.actor(2).state.epoch.ballot.nodeid, 1)
   assertNear(gainedMs(ensemble, 1), 0)
 })
@@ -138,16 +147,20 @@ test('a coordinator that restarts with its disk continues the time of the others
 test('a member that ran on alone does not put cluster time forward when it rejoins the others', () => {
   const ensemble = running()
   const disks = [1, 2].map((id) => ensemble.crash(id))
+
   ensemble.view([3])
   ensemble.pass(60_000)
+
   // The wall clocks of nodes 1 and 2 stood still for this minute.
   for (const [place, disk] of disks.entries()) {
     ensemble.start(1 + place, { wallOffsetMs: beginMs - 60_000 }, disk)
   }
+
   ensemble.view([1, 2], [3])
   ensemble.pass(5000)
   const behindMs = gainedMs(ensemble, 1)
   assert.ok(behindMs < -59_000)
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   ensemble.submit(3, 'word')
@@ -165,38 +178,46 @@ for (const { wrong, expected } of [
 ] as const) {
   test(`after all members were down for ten hours, the median wall clock determines cluster time (errors in ms by node: ${JSON.stringify(wrong)})`, () => {
     const ensemble = running()
+
     ensemble.pass(1000)
     const disks = [1, 2, 3].map((id) => ensemble.crash(id))
     ensemble.pass(10 * hourMs)
+
     for (const [place, disk] of disks.entries()) {
       const id = (place + 1) as 1 | 2 | 3
       const offMs: number = (wrong as Record<number, number>)[id] ?? 0
       ensemble.start(id, { wallOffsetMs: beginMs + offMs }, disk)
     }
+
     ensemble.view([1, 2, 3])
     ensemble.deliver()
+
     for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), expected)
   })
 }
 
 test('one wrong wall clock has no effect after a restart of all members, even if its node had not adopted an epoch yet', () => {
   const ensemble = running({ chunkBytesMax: 60 })
+
   ensemble.restartBlank(3)
   ensemble.view([1, 2])
   for (let i = 0; i < 10; i++) {
     ensemble.submit(1, 'word')
     ensemble.deliver()
   }
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'entries')
   ensemble.deliver(1)
   const { blank, commit } = ensemble.actor(3).state
   assert.ok(blank && commit > 0)
+
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
   ensemble.pass(10 * hourMs)
   for (const [place, disk] of disks.entries()) {
     ensemble.start(place + 1, { wallOffsetMs: place === 2 ? beginMs - hourMs : beginMs }, disk)
   }
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), 0)
@@ -204,7 +225,9 @@ test('one wrong wall clock has no effect after a restart of all members, even if
 
 test("a restarted member's wall clock does not put cluster time forward while others keep running, even if only the restarted one knows the newest epoch", () => {
   const ensemble = running()
+
   ensemble.pass(1000)
+
   // Only node 1 receives the INSTALL of a new epoch, and then crashes.
   ensemble.lose = (to, _, { type }) => to !== 1 && type === 'install'
   ensemble.view([1, 2, 3])
@@ -214,19 +237,23 @@ test("a restarted member's wall clock does not put cluster time forward while ot
   ensemble.start(1, { wallOffsetMs: beginMs + hourMs }, disk)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), 0)
 })
 
 test('setting all wall clocks forward before a restart of all members does not change cluster time', () => {
   const ensemble = running()
+
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) setWall(ensemble, id, beginMs + 2 * hourMs)
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
   for (const [place, disk] of disks.entries()) {
     ensemble.start(place + 1, { wallOffsetMs: beginMs + 2 * hourMs }, disk)
   }
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
@@ -241,8 +268,11 @@ const machineMs = (ensemble: Ensemble, id: number): number =>
 function jumpMs(ensemble: Ensemble, holder: number, other: number): number {
   ensemble.submit(holder, 'lease')
   ensemble.deliver()
+
   assert.ok(ensemble.words(holder).endsWith('lease'))
-  const [givenMs, atMs] = [machineMs(ensemble, holder), ensemble.now]
+
+  const givenMs = machineMs(ensemble, holder)
+  const atMs = ensemble.now
   ensemble.pass(1000)
   ensemble.submit(other, 'word')
   ensemble.deliver()
@@ -270,11 +300,13 @@ for (const from of [2, 4]) {
       'time-leaps',
       (protocol) => {
         const ensemble = withLearner(protocol)
+
         proposeAhead(ensemble, from, aheadMs)
         for (const submitter of participants) {
           ensemble.submit(submitter, 'word')
           ensemble.deliver()
         }
+
         for (const id of participants) {
           assert.is(ensemble.words(id), 'word word word word')
           assertNear(machineMs(ensemble, id), ensemble.now + beginMs)
@@ -287,12 +319,14 @@ for (const from of [2, 4]) {
 for (const submitter of participants) {
   test(`the first command of node ${submitter} after an idle hour has the correct time`, () => {
     const ensemble = withLearner()
+
     ensemble.pass(hourMs)
     ensemble.takeTranscript()
     ensemble.submit(submitter, 'word')
     ensemble.deliver()
     assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
     assert.is(ensemble.takeTranscript().filter((line) => line.endsWith('probe')).length, 1)
+
     ensemble.submit(submitter, 'next')
     ensemble.deliver()
     assert.not(ensemble.takeTranscript().some((line) => line.endsWith('probe')))
@@ -301,9 +335,11 @@ for (const submitter of participants) {
 
 test('a timer fires on time after an idle hour', () => {
   const ensemble = withLearner()
+
   for (const id of participants) ensemble.actor(id).state.nextTimerMs = beginMs + hourMs
   ensemble.pass(hourMs - 1)
   assert.is(ensemble.actor(1).state.commit, 1)
+
   ensemble.pass(2)
   assert.is(ensemble.actor(1).state.commit, 2)
   assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
@@ -312,11 +348,13 @@ test('a timer fires on time after an idle hour', () => {
 for (const id of participants) {
   test(`commands of node ${id} have the correct time after its monotonic clock has leapt by a year`, () => {
     const ensemble = withLearner()
+
     ensemble.pass(hourMs)
     const { state } = ensemble.actor(id)
     state.clusterOffsetMs = (state.clusterOffsetMs as number) + 365 * 24 * hourMs
     ensemble.submit(id, 'word')
     ensemble.deliver()
+
     assert.is(ensemble.words(1), 'word')
     assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
     assertNear(timeAt(ensemble, id), ensemble.now + beginMs)
@@ -326,9 +364,11 @@ for (const id of participants) {
 test('PROBEs do not repeat endlessly if a clock has leapt half a millisecond further than R11.9 allows', () => {
   const ensemble = withLearner()
   const { state } = ensemble.actor(2)
+
   state.clusterOffsetMs = (state.clusterOffsetMs as number) + leapMsMax + 0.5
   ensemble.submit(2, 'word')
   ensemble.deliver(1_000)
+
   assert.is(ensemble.words(1), 'word')
 })
 
@@ -336,26 +376,33 @@ test('an epoch begins with the correct time although one monotonic clock has lea
   for (const id of participants) {
     const ensemble = withLearner()
     const { state } = ensemble.actor(id)
+
     state.clusterOffsetMs = (state.clusterOffsetMs as number) + 365 * 24 * hourMs
     ensemble.view(participants)
     ensemble.deliver()
+
     assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
   }
 })
 
 test('an INSTALL that does not come from the coordinator does not set the time', () => {
   const ensemble = withLearner()
+
   ensemble.view(participants)
   ensemble.deliverUntil(({ type }) => type === 'install')
+
   ensemble.lose = (_to, _from, message) => {
     ensemble.lose = () => false
     if (message.type !== 'install') return false
+
     // The forged INSTALL reaches everybody just before the real one.
     const forged = { ...message, timeMs: message.timeMs + hourMs }
     for (const id of participants) ensemble.inject(id, 4, forged)
     return false
   }
+
   ensemble.deliver()
+
   for (const id of participants) assertNear(machineMs(ensemble, id), ensemble.now + beginMs)
 })
 
@@ -366,12 +413,14 @@ test('an INSTALL that does not come from the coordinator does not set the time',
 function pauseAtInstall(ensemble: Ensemble, id: number): () => void {
   const unread: [number, Message][] = []
   const actor = ensemble.actor(id)
+
   ensemble.lose = (to, from, message) => {
     if (to !== id || (!actor.hung && message.type !== 'install')) return false
     actor.hung = true
     unread.push([from, message])
     return true
   }
+
   return () => {
     ensemble.lose = () => false
     actor.hung = false
@@ -384,9 +433,11 @@ for (const id of [1, 3]) {
   test(`node ${id} has the correct time although it reads INSTALL a minute late`, () => {
     const ensemble = running()
     const resume = pauseAtInstall(ensemble, id)
+
     ensemble.view([1, 2, 3])
     ensemble.pass(60_000)
     resume()
+
     assert.ok(ensemble.actor(id).state.active)
     assertNear(jumpMs(ensemble, id, 2), 0)
   })
@@ -395,19 +446,23 @@ for (const id of [1, 3]) {
 for (const isCompacted of [false, true]) {
   test(`a slow joiner has the correct time after a restart of the whole group (joins with ${isCompacted ? 'a snapshot' : 'entries'})`, () => {
     const ensemble = running({ chunkBytesMax: 60, ...(isCompacted && { retainedEntriesMax: 1 }) })
+
     for (let i = 0; i < 100; i++) {
       ensemble.submit(1, `w${i}`)
       ensemble.deliver()
     }
+
     ensemble.pass(hourMs)
     ensemble.submit(1, 'last')
     ensemble.deliver()
+
     for (const id of isCompacted ? [1, 2] : []) {
       const { state, machine, incoming } = ensemble.actor(id)
       incoming.splice(0, incoming.length, ...machine.snapshot())
       const at = { index: state.commit, chain: state.log.chainAt(state.commit) as Chain }
       ensemble.input(id, { type: 'compact', at })
     }
+
     const disks = [1, 2, 3].map((id) => ensemble.crash(id))
     for (const id of [1, 2]) ensemble.start(id, {}, disks[id - 1])
     ensemble.start(3)
@@ -415,6 +470,7 @@ for (const isCompacted of [false, true]) {
     const takesMs = ({ type }: Message): number => (type === 'entries' || type === 'snapshot' ? 100 : 0.1)
     while (!ensemble.actor(3).state.active) ensemble.passSlowly(100, takesMs)
     ensemble.deliver()
+
     assert.ok(jumpMs(ensemble, 3, 1) <= 1)
   })
 }
@@ -456,6 +512,7 @@ function restartWith(
   for (const id of ids) {
     ensemble.start(id, { wallOffsetMs: beginMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
   }
+
   install(ensemble, ...ids)
   return (ensemble.actor(wrongId).state.installed?.install.timeMs as number) - ensemble.now - beginMs
 }
@@ -500,8 +557,10 @@ testRule(
     for (const oldErrorMs of [0, dayMs, -dayMs]) {
       for (const errorMs of [0, dayMs, -dayMs]) {
         const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
         setWall(ensemble, 1, beginMs + oldErrorMs)
         write(ensemble, 1)
+
         // A restored storage has no epoch (R5.35).
         Object.assign(ensemble.actor(1).state, { epoch: { ballot: noBallot, participants: [] } })
         ensemble.input(1, { type: 'save' })
@@ -511,6 +570,7 @@ testRule(
         ensemble.start(1, { wallOffsetMs: beginMs + errorMs }, disk)
         for (const id of [2, 3]) ensemble.start(id)
         install(ensemble, 1, 2, 3)
+
         assert.is(ensemble.words(2), 'word')
         assertNear(gainedMs(ensemble, 2), 0)
       }
@@ -524,18 +584,22 @@ testRule(
   'epoch-takes-later-time',
   (protocol) => {
     const ensemble = withLearner(protocol)
+
     for (const id of [2, 4]) drift(ensemble, id, dayMs)
     ensemble.crash(3)
     install(ensemble, 1, 2, 4)
+
     assertNear(gainedMs(ensemble, 1), 0)
   },
 )
 
 testRule(test, 'restarted voters outvote a clock that has leapt', 'survivor-sets-time', (protocol) => {
   const ensemble = withLearner(protocol)
+
   drift(ensemble, 3, dayMs)
   for (const id of [1, 2]) ensemble.start(id, {}, ensemble.crash(id))
   install(ensemble, ...participants)
+
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
@@ -549,10 +613,12 @@ testRule(
       for (const driftMs of [-8640, -3000, 8640]) {
         for (const { drifting, holder } of pairs) {
           const ensemble = withLearner(protocol)
+
           for (const id of participants) if (!ids.includes(id)) ensemble.crash(id)
           install(ensemble, ...ids)
           ensemble.pass(dayMs)
           drift(ensemble, drifting, driftMs)
+
           assertNear(jumpMs(ensemble, holder, holder === 1 ? 2 : 1), 0)
         }
       }
@@ -562,10 +628,12 @@ testRule(
 
 testRule(test, 'the only writer notices that its clock is slow', 'writer-never-compares', (protocol) => {
   const ensemble = withLearner(protocol)
+
   for (let second = 0; second < 100; second++) {
     drift(ensemble, 3, -80)
     passSeconds(ensemble, 1, 3)
   }
+
   assert.ok(jumpMs(ensemble, 3, 1) <= 1000)
 })
 
@@ -575,30 +643,36 @@ testRule(
   'slow-clock-stays',
   (protocol) => {
     const ensemble = withLearner(protocol)
+
     ensemble.pass(dayMs)
     drift(ensemble, 4, -8640)
     ensemble.input(1, { type: 'read', read: 1, viaRing: true })
     ensemble.deliver()
+
     assertNear(jumpMs(ensemble, 4, 1), 0)
   },
 )
 
 test('with votequorum, the clock of a voter that has handed over still protects the leases at a restart', () => {
   const ensemble = pair()
+
   ensemble.input(2, { type: 'leave' })
   ensemble.deliver()
   ensemble.start(2, {}, ensemble.crash(2))
   meet(ensemble, [1], [2])
   ensemble.start(1, { wallOffsetMs: beginMs + 30 * dayMs }, ensemble.crash(1))
   meet(ensemble, [1, 2])
+
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
 test('slow responses to a PROBE cause no round', () => {
   const ensemble = running()
+
   ensemble.pass(hourMs)
   ensemble.submit(2, 'word')
   ensemble.passSlowly(30_000, ({ type }) => (type === 'probe' || type === 'seen' ? 1500 : 1))
+
   assert.equal([ensemble.words(2), ensemble.actor(2).state.adoptions], ['word', 1])
 })
 
@@ -610,9 +684,11 @@ testRule(
     const ensemble = withLearner(protocol)
     const { log } = ensemble.actor(1).state
     const { last } = log
+
     for (const id of [2, 3]) ensemble.actor(id).slow = true
     for (const id of participants) passSeconds(ensemble, 1, id)
     assert.is(log.last, last + 1)
+
     ensemble.actor(2).slow = false
     ensemble.sync(2)
     ensemble.deliver()

@@ -61,6 +61,7 @@ export class Cluster {
       // Reads wait for a majority, however slow the host is.
       timeouts: { noQuorumMs: limitMs, ...options.timeouts },
     })
+
     this.#opened.push(replica)
     return replica
   }

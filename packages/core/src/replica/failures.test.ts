@@ -22,6 +22,7 @@ test(
   'a member that is cut off answers no reads, and each of its commands is applied once when it returns',
   onCluster(async (cluster) => {
     const [cutOff, second, third] = (await cluster.openAll(impatientFirst)) as Three
+
     await cutOff.submit.add(1)
     cluster.network.partition([[1], [2, 3]])
     const waiting = Array.from({ length: 5 }, () => cutOff.submit.add(10))
@@ -29,6 +30,7 @@ test(
     assert.is(cutOff.status.primary, false)
     assert.is(cutOff.state.value, 1)
     assert.is(await second.submit.add(100), 101)
+
     cluster.network.heal()
     assert.equal(await Promise.all(waiting), [111, 121, 131, 141, 151])
     assert.is(await third.read((state) => state.value), 151)
@@ -40,6 +42,7 @@ test(
   'without a quorum, reads fail after noQuorumMs, and the error names the missing nodes',
   onCluster(async (cluster) => {
     const [cutOff] = (await cluster.openAll(impatientFirst)) as Three
+
     // On a busy host, noQuorumMs can pass before a round has found out which nodes are missing.
     const named = new Promise<void>((resolve) => {
       cutOff.on('no-quorum', ({ obstacle }) => obstacle !== null && resolve())
@@ -47,6 +50,7 @@ test(
     cluster.network.partition([[1], [2, 3]])
     await named
     await assertNoQuorum(cutOff, /the view has node 1; nodes 2, 3 are missing/)
+
     // The next read fails at once. If it waited for noQuorumMs again, this test would hang.
     cutOff.admin.tune({ timeouts: { noQuorumMs: 3_600_000 } })
     await assertNoQuorum(cutOff, /nodes 2, 3 are missing/)
@@ -63,6 +67,7 @@ test(
   onCluster(async (cluster) => {
     const [first, second, third] = (await cluster.openAll()) as Three
     const responses: Promise<number>[] = []
+
     for (let round = 0; round < 6; round++) {
       for (let i = 0; i < 40; i++) responses.push(first.submit.add(1))
       await second.submit.add(0)
@@ -71,6 +76,7 @@ test(
       await new Promise((resolve) => setTimeout(resolve, 3))
       cluster.network.heal()
     }
+
     assert.equal(
       await Promise.all(responses),
       Array.from({ length: 480 }, (_, i) => i + 1),
@@ -84,11 +90,14 @@ test(
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
     const down = first.once('down')
+
     cluster.network.crashNode(1)
     await down
     assert.equal(first.status.members, [])
+
     const waiting = first.submit.add(5)
     assert.is(await second.submit.add(1), 1)
+
     cluster.network.restartNode(1)
     assert.is(await waiting, 6)
   }),
@@ -98,12 +107,14 @@ test(
   'a replica that returns with an empty state receives everything from the others',
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
+
     for (let i = 0; i < 20; i++) await second.submit.add(1)
     await first.close()
     await second.submit.register('while it was away')
     const again = await cluster.open(1)
     const current = again.once('current')
     await again.ready()
+
     assert.equal(again.state, { value: 20, names: ['while it was away'] })
     assert.is((await current).snapshot, null, 'the entries were enough')
     assert.is(await again.submit.add(1), 21)
@@ -117,6 +128,7 @@ test(
     const first = await cluster.open(1, { limits })
     const second = await cluster.open(2, { limits })
     const third = await cluster.open(3, { limits })
+
     for (let i = 0; i < 60; i++) await first.submit.add(1)
     await third.close()
     for (let i = 0; i < 60; i++) await second.submit.add(1)
@@ -126,6 +138,7 @@ test(
     late.on('current', () => caughtUp.push('current'))
     const current = late.once('current')
     await late.ready()
+
     assert.is(late.state.value, 120)
     assert.is(await late.submit.add(1), 121)
     assert.is(caughtUp.at(0), 'catching-up')
@@ -140,8 +153,10 @@ test(
     const disks = new Map(cluster.nodes.map((nodeid) => [nodeid, new MemoryDisk()]))
     const stored = (nodeid: number) => ({ storage: (disks.get(nodeid) as MemoryDisk).open() })
     const before = (await cluster.openAll(stored)) as Three
+
     const results = await Promise.all(Array.from({ length: 30 }, () => before[1].submit.add(2)))
     assert.is(results.at(-1), 60)
+
     await endAll(cluster, before, disks)
     const [first] = (await cluster.openAll(stored)) as Three
     assert.is(await first.read((state) => state.value), 60)
@@ -169,11 +184,13 @@ test(
     )) as Three
     const stopped = first.once('stopped')
     const open = failureOf(first.submit.add(1))
+
     // The command is sent at the end of this turn.
     await setImmediate()
     disk.fail(new Error('The disk is full.'))
     assert.match((await stopped).error.message, /on node 1 has stopped and left: The disk is full/)
     assert.match(await open, /StorageFailed unknown|fulfilled/)
+
     await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
     assert.type(await second.submit.add(1), 'number')
   }),
@@ -184,6 +201,7 @@ async function warningsAtStop(listen: (replica: CounterReplica) => void): Promis
   const codes: unknown[] = []
   const note = ({ code }: Error & { code?: string }): void => void codes.push(code)
   process.on('warning', note)
+
   await onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await cluster.open(1, { storage: disk.open() })
@@ -193,6 +211,7 @@ async function warningsAtStop(listen: (replica: CounterReplica) => void): Promis
     await failureOf(replica.submit.add(1))
     await waitUntil(() => replica.status.ended !== null, 'the replica has stopped')
   })()
+
   await setImmediate() // A warning is emitted on the next turn.
   process.off('warning', note)
   return codes
@@ -209,10 +228,12 @@ test(
     const first = await cluster.open(1)
     const second = await cluster.open(2)
     const early = second.submit.add(1)
+
     await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'node 1 waits')
     const late = await first.ready({ deadlineMs: 100 }).catch(String)
     assert.match(String(late), /deadline passed before the replica was ready: .* start node 3, or restart it/)
     assert.is(first.status.obstacle?.reason, 'bootstrap')
+
     await cluster.open(3)
     assert.is(await early, 1)
   }),
@@ -222,17 +243,21 @@ test(
   "an error's stack names the caller",
   onOneNode(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     async function registerTwice(): Promise<void> {
       await replica.submit.register('a')
       await replica.submit.register('a')
     }
+
     const error = (await registerTwice().catch((thrown: unknown) => thrown)) as Rejection
     assert.match(error.stack ?? '', /^Rejection: a is taken\n(.|\n)*registerTwice/)
+
     const forgetToAwait = () => replica.submit.register('a').catch(({ stack }: Error) => `${stack}`)
     const stacks: Promise<unknown>[] = []
     stacks.push(forgetToAwait())
     await waitUntil(() => replica.status.pending.commands === 0, 'the answer')
     assert.match(`${await stacks[0]}`, /the reducer 'register' rejected the command(.|\n)*forgetToAwait/)
+
     await replica.close()
     const closed = await replica.read(() => 1).catch((thrown: Error) => thrown.stack)
     assert.match(String(closed), /failures\.test/)
@@ -288,10 +313,12 @@ test(
   onCluster(async (cluster) => {
     const transport = new BusyTransport(cluster.network.node(1))
     const [first] = await cluster.openAll((nodeid) => (nodeid === 1 ? { transport } : {}))
+
     transport.full = true
     const open = first?.submit.add(1).catch(String)
     await waitUntil(() => transport.refused > 0)
     await first?.close()
+
     assert.match(String(await open), /Closed|closed/)
   }),
 )
@@ -301,10 +328,12 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await cluster.open(1, { storage: disk.open() })
+
     await replica.submit.add(1)
     const { applied } = replica.status
     await replica.close()
     const stored = await disk.open().load()
+
     assert.is(stored?.record.commit, applied)
   }),
 )
@@ -354,12 +383,15 @@ test('all members of a group use the same value of `guard`, whatever their optio
       voters: [1, 2, 3],
       guard: nodeid !== 2,
     })
+
   const replicas = await Promise.all([1, 2, 3].map(open))
+
   for (const replica of replicas) {
     assert.is(await failureOf(replica.submit.gamble()), 'CommandFailed unapplied')
     // `onMembership` adds 100 in each view. On a busy host, there are several views.
     assert.is((await replica.submit.add(0)) % 100, 0)
   }
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
@@ -369,19 +401,23 @@ test('each replica reports errors of a timer and of onMembership, and continues'
     openReplica({ machine, group: 'alarm', transport: network.node(nodeid), voters: [1] })
   const [first, second] = await Promise.all([open(1), open(2)])
   const texts: string[] = []
+
   for (const replica of [first, second]) {
     replica.on('warning', (warning) => {
       if (warning.notice === 'machine-failed') texts.push(`${warning.name}: ${warning.text}`)
     })
   }
+
   await second.submit.failLater('a')
   await waitUntil(() => texts.length === 2, 'both replicas have reported the error')
   for (const text of texts) assert.match(text, /^fail: The timer 'fail' failed at entry \d+: a bug/)
+
   const { value } = first.state
   await second.close()
   await waitUntil(() => texts.length === 3, 'the first replica has reported the error')
   assert.match(String(texts[2]), /^onMembership: onMembership failed at entry \d+: 1 left/)
   assert.is(await first.submit.add(1), value + 1)
+
   await first.close()
 })
 
@@ -389,10 +425,13 @@ test('if a cron expression is invalid, the warning names the timer and the expre
   const network = new MemoryNetwork({ nodes: [1] })
   const replica = await openReplica({ machine, group: 'alarm', transport: network.node(1), voters: [1] })
   const warned = replica.once('warning')
+
   await replica.submit.failByCron('61 * * * *')
   const warning = await warned
+
   assert.ok(warning.notice === 'machine-failed')
   assert.match(warning.text, /^The timer 'nightly' cannot fire again: .*'61 .* is not valid: .*isCron/)
+
   await replica.close()
 })
 
@@ -406,11 +445,13 @@ test('the machine learns why each member has left', async () => {
       for (const { nodeid, reason } of left) state.left.push(`${nodeid} ${reason}`)
     },
   })
+
   const network = new MemoryNetwork({ nodes: [1, 2, 3, 4] })
   const open = (nodeid: number) =>
     openReplica({ machine: departures, group: 'departures', transport: network.node(nodeid), voters: [1] })
   const replicas = await Promise.all([open(1), open(2), open(3), open(4)])
   const [first, second, third] = replicas
+
   await waitUntil(() => first.status.members.length === 4, 'all are members')
   await second.ready()
   await second.close()
@@ -419,7 +460,9 @@ test('the machine learns why each member has left', async () => {
   await waitUntil(() => first.state.left.length === 2, 'node 3 has left')
   network.crashNode(4)
   await waitUntil(() => first.state.left.length === 3, 'node 4 has left')
+
   assert.equal(first.state.left, ['2 left', '3 process-died', '4 node-lost'])
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
@@ -428,13 +471,16 @@ test('a warning without listeners becomes a process warning', async () => {
   const replica = await openReplica({ machine, group: 'alarm', transport: network.node(1), voters: [1] })
   const warnings: string[] = []
   const note = ({ message }: Error) => warnings.push(message)
+
   process.on('warning', note)
   for (const key of ['a', 'b', 'c']) await replica.submit.failLater(key)
   await replica.submit.add(0) // By then, all timers have fired.
   await waitUntil(() => warnings.length > 0, 'the warning is emitted')
   process.off('warning', note)
+
   assert.is(warnings.length, 1, 'one warning for all timers that call the same function')
   assert.match(String(warnings[0]), /^The replica of 'alarm' on node 1: The timer 'fail' failed/)
+
   await replica.close()
 })
 

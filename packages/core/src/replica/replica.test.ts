@@ -21,9 +21,11 @@ test(
       CounterReplica,
       CounterReplica,
     ]
+
     assert.is(await first.submit.add(5), 5)
     assert.is(await second.submit.add(2), 7)
     assert.is(await third.read((state) => state.value), 7)
+
     await waitUntil(
       () => first.state.value === 7 && second.state.value === 7,
       'both replicas have applied both commands',
@@ -35,9 +37,11 @@ test(
   'commands of one replica are applied in the order of the calls',
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll()
+
     const results = await Promise.all(
       replicas.map((replica) => Promise.all(Array.from({ length: 100 }, () => replica.submit.add(1)))),
     )
+
     for (const each of results) {
       assert.equal(
         each,
@@ -55,7 +59,9 @@ test(
   'a rejection reaches the caller and changes nothing',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     assert.equal(await replica.submit.register('a'), { place: 1 })
+
     const error = await replica.submit.register('a').catch((thrown: unknown) => thrown)
     assert.instance(error, Rejection)
     assert.equal([(error as Rejection).code, (error as Rejection).data], ['taken', { name: 'a' }])
@@ -85,7 +91,9 @@ test(
       }),
       replica.read((state) => state.value),
     ]
+
     const [failed, fine] = await Promise.allSettled(reads)
+
     assert.is((failed as PromiseRejectedResult).reason, bug)
     assert.is((fine as PromiseFulfilledResult<number>).value, 0)
   }),
@@ -99,9 +107,11 @@ test(
       const [one, two, learner] = await Promise.all(
         [1, 2, 4].map((nodeid) => cluster.open(nodeid, { voters, role: nodeid === 4 ? 'learner' : 'voter' })),
       )
+
       await cluster.open(3, { voters })
       assert.is(await (learner as CounterReplica).submit.add(3), 3)
       assert.is((learner as CounterReplica).status.role, 'learner')
+
       cluster.network.partition([
         [1, 4],
         [2, 3],
@@ -121,7 +131,9 @@ test(
   'an input that cannot be encoded and an unknown command are refused',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     assert.is(await failureOf(replica.submit.add((() => 1) as unknown as number)), 'Unserializable unapplied')
+
     const untyped = replica.submit as unknown as Record<string, (input: unknown) => Promise<unknown>>
     assert.throws(
       () => untyped['multiply']?.(2),
@@ -141,12 +153,14 @@ test(
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as [CounterReplica, CounterReplica, CounterReplica]
     const commands = [replicas[0].submit.add(1), replicas[0].submit.crash(5), replicas[0].submit.add(1)]
+
     const [before, crashed, after] = await Promise.allSettled(commands)
     assert.equal(
       [before, after],
       [1, 2].map((value) => ({ status: 'fulfilled', value })),
     )
     assert.ok(crashed?.status === 'rejected')
+
     const { code, outcome, message, cause } = crashed.reason as QuorateError
     assert.equal([code, outcome], ['CommandFailed', 'unapplied'])
     assert.match(message, /^'crash' failed: .*a bug/)
@@ -159,8 +173,10 @@ test(
   'a command that exhausts the stack stops its replica, and the error names the command',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     const stopped = replica.once('stopped')
     assert.is(await failureOf(replica.submit.recurse(1)), 'Stopped unknown')
+
     const { error } = await stopped
     assert.is(error.code, 'Stopped')
     assert.match(error.message, /in the command 'recurse'/)
@@ -186,8 +202,10 @@ test(
   '`replica.submit` can be awaited and encoded as JSON, and throws for an unknown command',
   onOneNode(async (cluster) => {
     const { submit } = await cluster.open(1)
+
     assert.is(await submit, submit)
     assert.is(JSON.stringify({ submit }), '{"submit":{}}')
+
     const wrong = submit as unknown as Record<string, () => void>
     assert.throws(() => wrong['multiply']?.(), /The machine has no command 'multiply'/)
   }),
@@ -205,15 +223,20 @@ test('a reducer that calls submit fails, and its error suggests ctx.schedule', a
       },
     },
   })
+
   const options = { machine, group: 'recursive', transport: network.node(1), voters: [1] }
   const replica: Replica<typeof machine> = await openReplica(options)
+
   const error = await replica.submit.again().catch((thrown: unknown) => thrown)
+
   assert.match(String(error), /replica\.submit in a reducer .* Use ctx\.schedule/)
+
   await replica.close()
 })
 
 test('the types of inputs, results and state follow from the reducers', () => {
   const same = <A, B>(_: [A] extends [B] ? ([B] extends [A] ? true : never) : never): void => {}
+
   const typed = (replica: CounterReplica) => {
     const added = () => replica.submit.add(5)
     same<Awaited<ReturnType<typeof added>>, number>(true)
@@ -229,6 +252,7 @@ test('the types of inputs, results and state follow from the reducers', () => {
     replica.on('leader', ({ leader }) =>
       same<typeof leader, import('./reports/events.ts').Leader | null>(true),
     )
+
     return [
       // @ts-expect-error the input is a number
       () => replica.submit.add('5'),
@@ -242,6 +266,7 @@ test('the types of inputs, results and state follow from the reducers', () => {
       () => replica.on('majority', () => {}),
     ]
   }
+
   assert.type(typed, 'function')
 })
 
@@ -326,10 +351,12 @@ for (const [what, call, message] of refusals) {
     `replica.${what} is refused`,
     onOneNode(async (cluster) => {
       const [replica] = (await cluster.openAll()) as [CounterReplica]
+
       // Some of these calls throw, and others return a promise that is rejected.
       const error = await Promise.resolve(replica)
         .then(call)
         .catch((thrown: unknown) => thrown)
+
       assert.instance(error, QuorateError)
       assert.is((error as QuorateError).code, 'BadOption')
       assert.match((error as QuorateError).message, message)
@@ -362,12 +389,16 @@ test('a reducer that closes the replica fails, and the replica stays open', asyn
       },
     },
   })
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica = await openReplica({ machine, group: 'closing', transport, voters: [1], guard: true })
+
   outside.replica = replica
   const error = await replica.submit.end().catch((thrown: Error) => thrown)
+
   assert.match(String(error), /replica\.close in a reducer .*ctx\.emit/)
   assert.is(replica.status.ended, null)
+
   await replica.close()
 })
 

@@ -26,6 +26,7 @@ function assertAgree(ensemble: Ensemble, ids: readonly number[], voters: string,
   ensemble.lose = () => false
   ensemble.view(ids)
   ensemble.pass(5000)
+
   for (const id of ids) {
     const { state, stopped } = ensemble.actor(id)
     assert.equal(
@@ -51,33 +52,34 @@ function changeTo(ensemble: Ensemble, id: number, to: readonly number[]): void {
 
 test('a change is two rounds, and the new voter votes without a restart', () => {
   const ensemble = running([1], [2])
+
   assert.is(ensemble.actor(2).state.role, 'standby')
+
   changeTo(ensemble, 2, [1, 2])
   assert.equal(
     ensemble.takeTranscript().filter((line) => !line.includes('!')),
     [
-      ...[
-        '2: prepare 2.2',
-        '1: promise 2.2',
-        '2: promise 2.2',
-        '2: install 2.2 at 1 for 1 2',
-        '1: ack 2',
-        '2: ack 2',
-      ],
-      ...[
-        '2: prepare 3.2',
-        '1: promise 3.2',
-        '2: promise 3.2',
-        '2: install 3.2 at 2 for 1 2',
-        '1: ack 3',
-        '2: ack 3',
-      ],
+      '2: prepare 2.2',
+      '1: promise 2.2',
+      '2: promise 2.2',
+      '2: install 2.2 at 1 for 1 2',
+      '1: ack 2',
+      '2: ack 2',
+
+      '2: prepare 3.2',
+      '1: promise 3.2',
+      '2: promise 3.2',
+      '2: install 3.2 at 2 for 1 2',
+      '1: ack 3',
+      '2: ack 3',
     ],
   )
   assert.is(ensemble.actor(2).state.role, 'voter')
+
   ensemble.actor(2).slow = true
   write(ensemble, 1, 'word')
   assert.is(ensemble.words(1), '')
+
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   assertAgree(ensemble, [1, 2], '1 2', 'word')
@@ -85,9 +87,11 @@ test('a change is two rounds, and the new voter votes without a restart', () => 
 
 test('one change replaces all voters, and the old ones continue as standbys', () => {
   const ensemble = running([1, 2, 3], [4, 5, 6])
+
   write(ensemble, 1, 'a')
   changeTo(ensemble, 1, [4, 5, 6])
   assert.is(ensemble.actor(1).state.role, 'standby')
+
   ensemble.takeTranscript()
   write(ensemble, 1, 'b')
   assert.equal(ensemble.takeTranscript(), ['1: propose commands', '4: ack 5', '5: ack 5', '6: ack 5'])
@@ -96,6 +100,7 @@ test('one change replaces all voters, and the old ones continue as standbys', ()
 
 test('an order waits without any round until the new node has caught up', () => {
   const ensemble = running([1, 2, 3], [4])
+
   ensemble.view([1, 2, 3], [4])
   write(ensemble, 1, 'word')
   ensemble.lose = (_, __, { type }) => type === 'entries'
@@ -104,6 +109,7 @@ test('an order waits without any round until the new node has caught up', () => 
   ensemble.takeTranscript()
   changeTo(ensemble, 1, [1, 2, 3, 4])
   assert.equal(ensemble.takeTranscript(), [])
+
   ensemble.lose = () => false
   ensemble.pass(1000)
   assert.is(votersAt(ensemble, 4), '1 2 3 4')
@@ -111,28 +117,34 @@ test('an order waits without any round until the new node has caught up', () => 
 
 test('an order has no effect if it is withdrawn, names other voters, or adds a learner', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4] }, 1, 2, 3, 4, 5)
+
   ensemble.change(1, [1, 2, 3, 4])
   ensemble.input(1, { type: 'change', change: null })
   ensemble.input(2, { type: 'change', change: { from: [1, 2], to: [1, 2, 4] } })
   ensemble.change(3, [1, 2, 3, 5])
+
   assertAgree(ensemble, [1, 2, 3, 4, 5], '1 2 3', '')
 })
 
 test('a group with the policy votequorum keeps its voters', () => {
   const ensemble = Ensemble.started({ voters: { nodeids: [1, 2], policy: 'votequorum' } }, 1, 2)
+
   ensemble.view([1, 2])
   ensemble.change(1, [1])
   ensemble.quorum([1, 2], true)
   ensemble.pass(1000)
   changeTo(ensemble, 1, [1])
+
   assert.equal([ensemble.actor(1).state.active, votersAt(ensemble, 1)], [true, '1 2'])
 })
 
 test('if two orders compete, one is carried out, and the other one is dropped', () => {
   const ensemble = running([1, 2, 3], [4, 5])
+
   ensemble.change(1, [1, 2, 3, 4])
   ensemble.change(2, [1, 2, 3, 5])
   ensemble.deliver()
+
   assertAgree(ensemble, [1, 2, 3, 4, 5], '1 2 3 5', '')
   assert.is(ensemble.actor(1).state.change, null)
 })
@@ -143,7 +155,9 @@ for (const { what, voters, standbys, to } of [
 ]) {
   testRule(test, `a change does not begin if ${what} has left`, 'change-before-catching-up', (protocol) => {
     const ensemble = running(voters, standbys, protocol)
+
     ensemble.change(1, to)
+
     assertAgree(ensemble, [1, 2, 3], voters.join(' '), '')
     assertAgree(ensemble, [1, 2, 3, 4], to.join(' '), '')
   })
@@ -155,11 +169,13 @@ testRule(
   'change-ended-by-coordinator-only',
   (protocol) => {
     const ensemble = running([1, 2, 3], [4], protocol)
+
     ensemble.change(1, [2, 3, 4])
     ensemble.deliverUntil(({ type }) => type === 'ack')
     ensemble.actor(1).hung = true
     ensemble.deliver()
     assert.is(votersAt(ensemble, 2), '1 2 3 > 2 3 4')
+
     ensemble.pass(5000)
     assert.is(votersAt(ensemble, 2), '2 3 4')
     assert.is(count(ensemble.transcript, '2: prepare') + count(ensemble.transcript, '3: prepare'), 1)
@@ -174,12 +190,14 @@ for (const fault of ['missed-change-estranges', 'round-of-own-voters'] as const)
     (protocol) => {
       const ensemble = running([1, 2, 3], [4, 5], protocol)
       const disk = ensemble.crash(1)
+
       ensemble.view([2, 3, 4, 5])
       ensemble.deliver()
       changeTo(ensemble, 2, [1, 2, 3, 4, 5])
       changeTo(ensemble, 2, [1, 4, 5])
       write(ensemble, 4, 'word')
       ensemble.start(1, {}, disk)
+
       assertAgree(ensemble, [1, 2, 3, 4], '1 4 5', 'word')
     },
   )
@@ -187,23 +205,29 @@ for (const fault of ['missed-change-estranges', 'round-of-own-voters'] as const)
 
 test('a voter that has lost its disk rejoins with an outdated list of voters', () => {
   const ensemble = running([1, 2, 3], [4, 5])
+
   changeTo(ensemble, 1, [1, 4, 5])
   write(ensemble, 1, 'word')
   ensemble.restartBlank(1)
+
   assertAgree(ensemble, [1, 4, 5], '1 4 5', 'word')
 })
 
 test('a removed node that is cut off does not report that the voters are lost', () => {
   const ensemble = running([1, 2, 3], [])
+
   changeTo(ensemble, 1, [1, 2])
   ensemble.view([1, 2], [3])
   ensemble.pass(1000)
+
   assert.equal(ensemble.actor(3).state.obstacle, { reason: 'cut-off', missing: [1, 2] })
 })
 
 const forgotten = 'old voters that have forgotten a change wait for the new voters in their list'
+
 testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
   const ensemble = running([1, 2, 3], [4, 5], protocol)
+
   ensemble.view([1], [2, 3, 4, 5])
   ensemble.deliver()
   changeTo(ensemble, 2, [1, 2, 3, 4, 5])
@@ -211,6 +235,7 @@ testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
   for (const id of [2, 3]) ensemble.start(id, { voters: majority(1, 2, 3, 4, 5) })
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
+
   assert.equal(ensemble.actor(1).state.obstacle, {
     reason: 'no-quorum',
     missing: [4, 5],
@@ -252,10 +277,13 @@ function round(
 interface Trap {
   readonly name: string
   readonly fault: SeededFault
+
   /** The first voters. The other nodes up to 3 are standbys. */
   readonly voters: readonly number[]
+
   /** Plays the schedule, and returns the member at which a word is then submitted. */
   play(ensemble: Ensemble): number
+
   /** The members that try to continue afterwards. */
   readonly rest: readonly number[]
 }
@@ -377,6 +405,7 @@ for (const { name, fault, voters, play, rest } of traps) {
       [1, 2, 3].filter((id) => !voters.includes(id)),
       protocol,
     )
+
     const writer = play(ensemble)
     write(ensemble, writer, 'word')
     const isConfirmed = ensemble.words(writer) === 'word'
@@ -385,6 +414,7 @@ for (const { name, fault, voters, play, rest } of traps) {
     ensemble.pass(5000)
     const continuing = rest.filter((id) => ensemble.actor(id).state.active)
     if (isConfirmed) for (const id of continuing) assert.is(ensemble.words(id), 'word', `node ${id}`)
+
     // The command still waits if it was not confirmed. Once all meet, it is applied in any case.
     ensemble.view([1, 2, 3])
     ensemble.pass(5000)
@@ -398,6 +428,7 @@ testRule(
   'read-by-new-voters',
   (protocol) => {
     const ensemble = running([1], [2], protocol)
+
     round(ensemble, [1, 2], [2], [2])
     ensemble.lose = (to, from) => to !== from
     ensemble.pass(5000)
@@ -406,6 +437,7 @@ testRule(
       [ensemble.words(1), votersAt(ensemble, 2), ensemble.actor(2).state.active],
       ['word', '1 > 2', true],
     )
+
     ensemble.input(2, { type: 'read', read: 1 })
     ensemble.deliver()
     assert.equal(ensemble.actor(2).readable, [])
@@ -414,12 +446,14 @@ testRule(
 
 test('force during a change must name the absent voters of both sets, and installs a single set', () => {
   const ensemble = running([1, 2, 3], [4, 5])
+
   round(ensemble, [1, 2, 3, 4, 5], [1, 2, 3, 4, 5], [3, 4, 5])
   ensemble.lose = () => false
   ensemble.view([3, 4])
   ensemble.force(3, { missing: [1, 2] })
   ensemble.pass(100)
   assert.equal(ensemble.actor(3).state.obstacle, { reason: 'no-quorum', missing: [5] })
+
   ensemble.force(3, { missing: [1, 2, 5] })
   ensemble.deliver()
   assertAgree(ensemble, [3, 4], '3 4 5', '')

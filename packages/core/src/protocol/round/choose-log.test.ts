@@ -29,6 +29,7 @@ const epoch = { number: 7, nodeid: 1, incarnation: 1 as Incarnation }
 interface Voter {
   /** The log, one letter per entry. `null` if the voter is absent or has lost its store. */
   readonly log: string | null
+
   readonly isHere: boolean
   readonly commit: number
   readonly certain: number
@@ -57,6 +58,7 @@ function remembering(lengthMax: number): Voter[] {
       }
     }
   }
+
   return states
 }
 
@@ -98,6 +100,7 @@ function promiseOf(
     possible,
     chains,
   }
+
   return { nodeid, promise: promise as unknown as PromiseMessage }
 }
 
@@ -115,6 +118,7 @@ function twin(voters: readonly Voter[], participants: readonly boolean[], learne
     .map(({ log }) => (log ?? '').slice(0, commit))
   let word = committed[0] as string
   if (committed.some((other) => other !== word)) return `!${commit}`
+
   for (;;) {
     const index = word.length + 1
     const going = logs.filter((log) => log.length >= index && log.startsWith(word))
@@ -124,6 +128,7 @@ function twin(voters: readonly Voter[], participants: readonly boolean[], learne
       word = words[0] as string
       continue
     }
+
     const possible = words.filter((each) => mayBeCommitted(each, voters, participants))
     const sure = possible.filter((each) =>
       voters.some(({ log, certain }) => log?.startsWith(each) && certain >= index),
@@ -177,6 +182,7 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
   const participants = [1, 2, 3].map(participantOf)
   const promises = [1, 2, 3].map((nodeid) => states.map((state) => promiseOf(nodeid, state, participants)))
   const counts = { logs: 0, ambiguous: 0, broken: 0 }
+
   for (let a = 0; a < states.length; a++) {
     for (let b = a; b < states.length; b++) {
       for (let c = Math.max(b, 2); c < states.length; c++) {
@@ -184,12 +190,16 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
         const voters = indexes.map((state) => states[state] as Voter)
         const here = indexes.flatMap((state, i) => (state === 0 ? [] : [promises[i]?.[state] as NodePromise]))
         const chosen = describe(chooseLog(set, here, here), words)
+
         const expected = twin(voters, [true, true, true], null)
+
         if (chosen !== expected) assert.is(chosen, expected, JSON.stringify(voters))
+
         counts[classify(chosen)] += 1
       }
     }
   }
+
   const expected = all
     ? { logs: 1_383_123, ambiguous: 1766, broken: 203_093 }
     : { logs: 20_915, ambiguous: 86, broken: 2421 }
@@ -207,6 +217,7 @@ unlessSample(test)(
     const participants = [participantOf(1), participantOf(2)]
     let cases = 0
     const pairs = states.flatMap((a) => states.map((b) => ({ a, b })))
+
     for (const { a, b } of pairs) {
       if (a.log === null && b.log === null) continue
       for (const c of [absent, blankVoter]) {
@@ -214,15 +225,20 @@ unlessSample(test)(
         const here = voters.flatMap((voter, i) =>
           voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
         )
+
         for (const learner of learners) {
           const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
           const chosen = describe(chooseLog(set, here, all), words)
+
           const expected = twin(voters, [true, true, false], learner)
+
           if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
+
           cases += 1
         }
       }
     }
+
     assert.ok(cases > 50_000, `${cases} cases`)
   },
 )
@@ -232,8 +248,10 @@ test('a voter that has lost its store may have acked anything, like one that is 
   const participants = five.nodeids.map(participantOf)
   const unacked = (log: string): Voter => ({ log, isHere: true, commit: 0, certain: 0, possible: 0 })
   const voters = [unacked('a'), unacked('bb'), blankVoter, blankVoter, blankVoter]
+
   const here = voters.map((voter, i) => promiseOf(i + 1, voter, participants))
   assert.is(describe(chooseLog(five, here, here), words), '?1')
+
   const fewer = here.slice(0, 4)
   assert.is(describe(chooseLog(five, fewer, fewer), words), '?1')
 })
@@ -241,12 +259,14 @@ test('a voter that has lost its store may have acked anything, like one that is 
 test('in a joint epoch, an entry may be committed only if a majority of each set can have acked it', () => {
   const joint: VoterSet = { ...set, next: [3, 4, 5] }
   const participants = [1, 2, 3, 4, 5].map(participantOf)
+
   const choose = (...logs: readonly (readonly [log: string, possible: number] | null)[]): string => {
     const here = logs.flatMap((each, i) =>
       each ? [promiseOf(i + 1, { ...blankVoter, log: each[0], possible: each[1] }, participants)] : [],
     )
     return describe(chooseLog(joint, here, here), words)
   }
+
   assert.is(choose(['bb', 1], ['bb', 1], ['a', 1], ['a', 0], ['a', 0]), 'bb', 'none: the longest log')
   assert.is(choose(['bb', 1], null, ['a', 1], ['a', 1], ['a', 0]), 'a', "'bb' lacks the new voters")
   assert.is(choose(['a', 1], ['a', 0], ['a', 1], ['bb', 1], null), 'a', "'bb' lacks the old voters")
@@ -257,8 +277,11 @@ test('only logs of the highest epoch are candidates', () => {
   const participants = [1, 2, 3].map(participantOf)
   const old = { ...epoch, number: 6 }
   const voter = (log: string): Voter => ({ log, isHere: true, commit: 0, certain: 0, possible: log.length })
-  const [first, second] = [promiseOf(1, voter('aaa'), participants), promiseOf(2, voter('b'), participants)]
+  const first = promiseOf(1, voter('aaa'), participants)
+  const second = promiseOf(2, voter('b'), participants)
+
   Object.assign(first.promise, { epoch: { ballot: old, participants } })
+
   const here = [first, second]
   assert.is(describe(chooseLog(set, here, here), words), 'b')
 })
@@ -282,10 +305,12 @@ function withBlankMajority(protocol?: Protocol): Ensemble {
 for (const fault of ['learners-commit-ignored', 'blank-commit-ignored'] as const) {
   testRule(test, 'a forced round keeps a commit that only a learner remembers', fault, (protocol) => {
     const ensemble = withBlankMajority(protocol)
+
     ensemble.view([1, 2, 3, 4])
     ensemble.pass(1000)
     ensemble.force(3, {})
     ensemble.pass(1000)
+
     for (const id of [1, 2, 3, 4]) {
       assert.is(ensemble.words(id), 'word', `node ${id}`)
       assert.ok(ensemble.actor(id).state.active)
@@ -299,8 +324,10 @@ testRule(
   'blank-counts',
   (protocol) => {
     const ensemble = withBlankMajority(protocol)
+
     ensemble.view([1, 3])
     ensemble.pass(1000)
+
     assert.not(ensemble.actor(3).state.active)
     assert.is(ensemble.actor(1).obstacle, 'no-quorum')
   },
@@ -309,6 +336,7 @@ testRule(
 test('a voter that returns with an outdated disk does not count as intact', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const disk = ensemble.crash(3)
+
   ensemble.start(3)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -317,11 +345,13 @@ test('a voter that returns with an outdated disk does not count as intact', () =
   ensemble.submit(2, 'confirmed')
   ensemble.deliver()
   assert.is(ensemble.words(2), 'confirmed')
+
   ensemble.crash(3)
   ensemble.start(3, {}, disk)
   ensemble.view([1, 3], [2])
   ensemble.pass(1000)
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [2], withoutData: [3] })
+
   ensemble.view([1, 2, 3])
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'confirmed')
@@ -334,7 +364,9 @@ test('if an operator chooses a node with two logs of the same epoch, the longer 
     NodePromise,
   ]
   const attendance = { set, voters: [voter], all: [voter, learner] } as unknown as Attendance
+
   const base = chooseForcedBase(attendance, { logOf: 1, missing: [2, 3], voters: null })
+
   assert.equal(base, endOf(learner.promise))
 })
 

@@ -12,12 +12,14 @@ const test = suite('rounds')
 
 test('one more round lets a member with a late PROMISE join', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.actor(3).slow = true
   ensemble.view([1, 2, 3])
   ensemble.pass(60)
   ensemble.actor(3).slow = false
   ensemble.sync(3)
   ensemble.deliver()
+
   const rounds = ensemble.takeTranscript().filter((line) => /prepare|install|promise/.test(line))
   assert.equal(rounds, [
     '1: prepare 2.1',
@@ -35,22 +37,26 @@ test('one more round lets a member with a late PROMISE join', () => {
 
 test('one more round lets a coordinator with a late PROMISE join', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.actor(1).slow = true
   ensemble.view([1, 2, 3])
   ensemble.pass(60)
   ensemble.actor(1).slow = false
   ensemble.sync(1)
   ensemble.pass(20)
+
   assert.ok(ensemble.actor(1).state.active)
   assert.is(ensemble.takeTranscript().filter((line) => line.includes('prepare')).length, 2)
 })
 
 testRule(test, 'a member that missed a PROMISE refuses the INSTALL', 'no-participants-rule', (protocol) => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
   ensemble.lose = (to, from, { type }) => to === 3 && from === 2 && type === 'promise'
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
   ensemble.deliver(1)
+
   assert.ok(ensemble.takeTranscript().includes('3: refuse 1.1: missed'))
 })
 
@@ -60,11 +66,13 @@ testRule(
   'no-refuse-from-other-view',
   (protocol) => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'install')
     const install = ensemble.actor(1).state.round?.install
     ensemble.view([1, 2, 3])
     assert.ok(install)
+
     ensemble.takeTranscript()
     ensemble.inject(3, 1, install)
     assert.ok(ensemble.takeTranscript().includes('3: refuse 2.1: missed'))
@@ -74,11 +82,13 @@ testRule(
 
 test('another member takes over if the coordinator hangs', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   ensemble.actor(1).hung = true
   ensemble.view([1, 2, 3])
   ensemble.pass(1000)
+
   assert.ok(ensemble.actor(2).state.active)
   assert.ok(ensemble.actor(3).state.active)
   assert.is(ensemble.takeTranscript().filter((line) => line.includes('prepare')).length, 2)
@@ -87,15 +97,19 @@ test('another member takes over if the coordinator hangs', () => {
 test('a postponed round is cancelled when the coordinator promises a higher ballot', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const { state } = ensemble.actor(1)
+
   ensemble.actor(3).slow = true
   ensemble.view([1, 2, 3])
+
   for (let i = 0; i < 2; i++) {
     ensemble.pass(150)
     // The first time, the PROMISE reaches the disk without the reservation (R5.46).
     ensemble.sync(3, 2)
     ensemble.deliver()
   }
+
   assert.ok(state.delayedRoundMs)
+
   ensemble.inject(1, 2, ensemble.prepareFor(1, 2))
   assert.is(state.delayedRoundMs, null)
 })
@@ -112,20 +126,25 @@ function withLateVoter(lateRounds: number): Ensemble {
     if (message.type === 'promise') return from === 2 && late.has(message.ballot.number)
     return message.type === 'fetch' && from === 3
   }
+
   ensemble.view([1, 2, 3])
   return ensemble
 }
 
 test('a round is not postponed while the epoch needs a joiner to commit', () => {
   const ensemble = withLateVoter(2)
+
   ensemble.submit(1, 'i')
   ensemble.pass(3 * defaultReplicaTimeouts.collectionMs + 10)
+
   assert.is(ensemble.words(2), 'a b c d e f g h i')
 })
 
 test('at the longest collection timeout, rounds are postponed again, so that the joiner gets time', () => {
   const ensemble = withLateVoter(Number.POSITIVE_INFINITY)
+
   ensemble.pass(4 * defaultReplicaTimeouts.collectionMsMax)
+
   // The timeouts of these rounds are 50, 100, 200, 400 and 800 ms.
   assert.is(count(ensemble.takeTranscript(), '1: prepare'), 5)
   assert.ok(ensemble.actor(1).state.delayedRoundMs)
@@ -134,11 +153,13 @@ test('at the longest collection timeout, rounds are postponed again, so that the
 for (const other of ['blank', 'intact']) {
   test(`a coordinator reports no obstacle while its own PROMISE is late, and node 3 is ${other}`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
     if (other === 'blank') ensemble.restartBlank(3)
     ensemble.actor(1).slow = true
     ensemble.view([1, 3])
     ensemble.pass(60)
     assert.is(ensemble.actor(1).obstacle, 'none')
+
     ensemble.actor(1).slow = false
     ensemble.sync(1)
     ensemble.deliver()
@@ -148,12 +169,14 @@ for (const other of ['blank', 'intact']) {
 
 test('a PREPARE with another ring or from outside the view is ignored', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+
   ensemble.view([1, 2, 3], [4])
   ensemble.deliver()
   ensemble.takeTranscript()
   ensemble.inject(3, 4, ensemble.prepareFor(3, 4))
   const prepare = ensemble.prepareFor(3, 2)
   ensemble.inject(3, 2, { ...prepare, ring: { ...prepare.ring, seq: prepare.ring.seq + 1n } })
+
   assert.equal(ensemble.takeTranscript(), [])
 })
 
@@ -165,49 +188,61 @@ const thirdCollections = 5 + 2 * 2.5
 test('a PREPARE with an absurd collection timeout does not prevent a takeover', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const prepare = { ...ensemble.prepareFor(1, 1), collectionTimeoutMs: Number.MAX_SAFE_INTEGER }
+
   ensemble.inject(2, 1, prepare)
   ensemble.inject(3, 1, prepare)
   ensemble.actor(1).hung = true
   ensemble.pass(10 * defaultReplicaTimeouts.collectionMsMax)
+
   assert.ok(ensemble.actor(2).state.active)
   assert.ok(ensemble.actor(3).state.active)
 })
 
 test('a member that refuses an INSTALL gives the coordinator the full timeout for another round', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.lose = (to, from, { type }) => to === 3 && from === 2 && type === 'promise'
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
   ensemble.now += 300
   ensemble.deliverUntil(({ type }) => type === 'refuse')
+
   const { takeoverMs } = ensemble.actor(3).state
   assert.ok((takeoverMs as number) >= ensemble.now + thirdCollections * defaultReplicaTimeouts.collectionMs)
 })
 
 const slow = 'on a slow network, the timeouts grow until a round succeeds'
+
 testRule(test, slow, 'no-doubling', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.passSlowly(60_000, () => 100)
+
   assert.ok([1, 2, 3].every((id) => ensemble.actor(id).state.active))
 })
 
 test('after a failed round, a coordinator ranks first again once it has installed an epoch', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.passSlowly(60_000, () => 100)
+
   const firsts = [1, 2, 3].filter((id) => rankOf(ensemble.actor(id).state) === 0)
   assert.equal(firsts, [1])
 })
 
 test('lowering collectionMsMax does not shorten the collection timeout of the present view', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   for (const { id, state } of ensemble.actors.values()) {
     const timeouts = { ...defaultReplicaTimeouts, collectionMsMax: 1 }
     ensemble.input(id, { type: 'tune', limits: state.limits, timeouts })
   }
+
   ensemble.passSlowly(10_000, () => 5)
+
   for (const { state } of ensemble.actors.values()) {
     assert.ok(state.active)
     assert.is(state.collectionMs, defaultReplicaTimeouts.collectionMs)
@@ -238,16 +273,20 @@ testRule(
   'own-reasons-in-view-entry',
   (protocol) => {
     const ensemble = withoutThird(protocol)
+
     ensemble.deliver()
+
     for (const id of [1, 2]) assert.equal(reasonsAt(ensemble, id), ['3 process-died'])
   },
 )
 
 test('the reason for a departure is kept until the next epoch begins, and then forgotten', () => {
   const ensemble = withoutThird()
+
   ensemble.view([1, 2])
   ensemble.deliver()
   for (const id of [1, 2]) assert.equal(reasonsAt(ensemble, id), ['3 process-died'])
+
   ensemble.view([1, 2])
   ensemble.deliver()
   for (const id of [1, 2]) assert.equal(reasonsAt(ensemble, id), [])

@@ -26,6 +26,7 @@ function blankVoters(): Ensemble {
 test('a forced round lets blank voters continue with the log of a learner', () => {
   const ensemble = blankVoters()
   const { group } = ensemble.actor(4).state
+
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
   for (const id of [1, 2, 4]) {
@@ -33,6 +34,7 @@ test('a forced round lets blank voters continue with the log of a learner', () =
     assert.ok(ensemble.actor(id).state.active)
     assert.is(ensemble.actor(id).state.group?.random, group?.random)
   }
+
   ensemble.submit(1, 'new')
   ensemble.deliver()
   assert.is(ensemble.words(4), 'kept new')
@@ -40,40 +42,50 @@ test('a forced round lets blank voters continue with the log of a learner', () =
 
 test('without `logOf`, a forced round needs every voter that is not named as missing', () => {
   const ensemble = blankVoters()
+
   ensemble.force(1, {})
   ensemble.pass(1000)
+
   assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 3'))
   assert.not(ensemble.actor(1).state.active)
 })
 
 test('a forced round fails if the member with the chosen log is absent', () => {
   const ensemble = blankVoters()
+
   ensemble.force(1, { logOf: 3 })
   ensemble.pass(1000)
+
   assert.ok(ensemble.takeTranscript().includes('1! no-such-log'))
   assert.not(ensemble.actor(1).state.active)
 })
 
 testRule(test, "an operator's order survives an interrupted round", 'force-forgotten', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+
   ensemble.view([1])
   ensemble.pass(1000)
   ensemble.input(1, { type: 'force', force: { missing: [2, 3], logOf: null, voters: null } })
+
   // The takeover timer expires before the PREPARE is delivered, and this replica starts another round.
   const { state, engine } = ensemble.actor(1)
   for (const { round } = state; state.round === round; ) {
     ensemble.now = engine.deadlineMs
     ensemble.input(1, { type: 'time' })
   }
+
   ensemble.pass(1000)
+
   assert.ok(ensemble.actor(1).state.active)
 })
 
 test("an operator's order that was refused does not apply to later rounds", () => {
   const ensemble = blankVoters()
+
   ensemble.force(1, { missing: [] })
   ensemble.pass(1000)
   assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 3'))
+
   ensemble.start(3)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(1000)
@@ -82,9 +94,11 @@ test("an operator's order that was refused does not apply to later rounds", () =
 
 test('a forced round installs nothing until at least one member has answered', () => {
   const ensemble = blankVoters()
+
   for (const id of [1, 2, 4]) ensemble.actor(id).slow = true
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
+
   assert.not(ensemble.actor(1).state.active)
 })
 
@@ -101,11 +115,14 @@ function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
 for (const slow of [1, 2]) {
   for (const logOf of [null, slow]) {
     const title = `node 1 does not reject an order because node ${slow} is late (logOf: ${logOf})`
+
     testRule(test, title, 'late-voter-rejects-force', (protocol) => {
       const ensemble = withSlowVoter(slow, protocol)
+
       ensemble.force(1, { missing: [3, 4, 5], logOf })
       ensemble.pass(200)
       assert.not.match(`${ensemble.takeTranscript()}`, /1! no-/)
+
       ensemble.actor(slow).slow = false
       ensemble.sync(slow)
       ensemble.deliver()
@@ -120,8 +137,10 @@ for (const [coordinator, slow] of [
 ] as const) {
   test(`node ${coordinator} rejects an order within seconds if node ${slow} never responds`, () => {
     const ensemble = withSlowVoter(slow)
+
     ensemble.force(coordinator, { missing: [3, 4, 5] })
     ensemble.pass(9000)
+
     assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slow}`))
     assert.is(ensemble.actor(coordinator).state.force, null)
   })
@@ -129,9 +148,11 @@ for (const [coordinator, slow] of [
 
 test('a PROMISE that arrives after the rejection of an order does not carry it out', () => {
   const ensemble = withSlowVoter(2)
+
   ensemble.force(1, { missing: [3, 4, 5] })
   for (let ms = 0; ms < 9000 && ensemble.actor(1).state.force !== null; ms += 10) ensemble.pass(10)
   assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 2'))
+
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   ensemble.deliver()
@@ -140,12 +161,14 @@ test('a PROMISE that arrives after the rejection of an order does not carry it o
 
 test('a forced round can begin a new group although a voter is missing', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
+
   ensemble.view([1, 2])
   ensemble.pass(100)
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
   ensemble.submit(2, 'word')
   ensemble.deliver()
+
   assert.is(ensemble.words(1), 'word')
   assert.equal(ensemble.actor(1).machine.versions, { protocol: 1, machine: 1, names: [] })
 })
@@ -176,6 +199,7 @@ test('a forced voter set applies to all participants', () => {
 for (const coordinator of ['new', 'old'] as const) {
   test(`a member of the old generation archives its state if a member of the ${coordinator} generation coordinates`, () => {
     const ensemble = otherVoters()
+
     // Node 3 is alone, so this command waits until the node is back.
     const returning = 3
     ensemble.submit(returning, 'waiting')
@@ -186,6 +210,7 @@ for (const coordinator of ['new', 'old'] as const) {
     for (const id of [1, 2]) ensemble.actor(id).hung = false
     if (coordinator === 'old') ensemble.view([1, 2, 3])
     ensemble.pass(2000)
+
     const { state, notices, stopped } = ensemble.actor(returning)
     assert.is(stopped, null)
     assert.ok(notices.some(({ notice }) => notice === 'archived'))
@@ -198,8 +223,10 @@ for (const coordinator of ['new', 'old'] as const) {
 
 test('a node that is not in the forced voter set becomes a standby', () => {
   const ensemble = otherVoters()
+
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(2000)
+
   assert.is(ensemble.actor(4).state.role, 'standby')
   assert.ok(ensemble.actor(4).state.active)
   assert.is(ensemble.words(4), 'both forced')
@@ -208,10 +235,12 @@ test('a node that is not in the forced voter set becomes a standby', () => {
 test('a standby that is new in the forced voter set votes at once', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4] }, 1, 2, 3, 4)
   const voters: VoterSet = { nodeids: [1, 2, 4], policy: 'majority' }
+
   ensemble.force(1, { voters })
   ensemble.pass(1000)
   assert.is(ensemble.actor(4).state.role, 'voter')
   assert.is(ensemble.actor(3).state.role, 'standby')
+
   ensemble.view([1, 4], [2], [3])
   ensemble.pass(1000)
   ensemble.submit(1, 'word')
@@ -221,6 +250,7 @@ test('a standby that is new in the forced voter set votes at once', () => {
 
 test('a forced round takes the chosen log although others have committed more', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.submit(1, 'all')
   ensemble.deliver()
   ensemble.view([1, 2], [3])
@@ -229,6 +259,7 @@ test('a forced round takes the chosen log although others have committed more', 
   ensemble.view([1, 2, 3])
   ensemble.force(3, { logOf: 3 })
   ensemble.pass(1000)
+
   for (const id of [1, 2, 3]) {
     assert.is(ensemble.actor(id).stopped, null)
     assert.is(ensemble.words(id).startsWith('all'), true)
@@ -246,17 +277,21 @@ test('a forced round takes the chosen log although others have committed more', 
  */
 function ambiguous(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.lose = (to, from) => to !== from
   ensemble.submit(1, 'one')
   ensemble.submit(2, 'two')
   ensemble.deliver(2)
   ensemble.lose = () => false
   ensemble.crash(3)
+
   // After a restart, neither node knows whether its ack got out.
   for (const id of [1, 2]) ensemble.start(id, {}, ensemble.crash(id))
   ensemble.view([1, 2])
   ensemble.deliver()
+
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'ambiguous', index: 2, missing: [3] })
+
   return ensemble
 }
 
@@ -266,6 +301,7 @@ function ambiguous(): Ensemble {
  */
 function twoGroups(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+
   ensemble.force(1, {})
   ensemble.pass(1000)
   ensemble.submit(4, 'four')
@@ -279,14 +315,18 @@ function twoGroups(): Ensemble {
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4, 5])
   ensemble.pass(500)
+
   assert.is(ensemble.actor(1).obstacle, 'groups')
+
   return ensemble
 }
 
 test("an operator's order that does not choose between two groups is refused for good", () => {
   const ensemble = twoGroups()
+
   ensemble.force(1, {})
   ensemble.deliver()
+
   assert.is(ensemble.actor(1).state.force, null)
 })
 
@@ -296,8 +336,10 @@ test('if there are two groups, a forced round takes the chosen log, whatever the
     [5, 'five'],
   ] as const) {
     const ensemble = twoGroups()
+
     ensemble.force(1, { logOf })
     ensemble.pass(1000)
+
     for (const id of [1, 2, 3]) assert.is(ensemble.words(id), word)
   }
 })
@@ -308,22 +350,27 @@ test('if the protocol cannot choose a log, a forced round takes the log that the
     [2, 'two'],
   ] as const) {
     const ensemble = ambiguous()
+
     ensemble.force(1, { logOf })
     ensemble.pass(1000)
+
     for (const id of [1, 2]) assert.is(ensemble.words(id).split(' ')[0], word)
   }
 })
 
 test('a forced round resolves an ambiguous choice if the operator names the missing voter', () => {
   const ensemble = ambiguous()
+
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
+
   assert.is(ensemble.words(1), ensemble.words(2))
   assert.ok(ensemble.actor(2).state.active)
 })
 
 test('a replica without a group ignores the voter set of a forced INSTALL from an earlier view', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
+
   ensemble.view([1, 2])
   ensemble.pass(100)
   const voters: VoterSet = { nodeids: [1, 2], policy: 'majority' }
@@ -334,12 +381,14 @@ test('a replica without a group ignores the voter set of a forced INSTALL from a
   ensemble.view([1, 2, 3])
   ensemble.inject(2, 1, install as Install)
   assert.equal(ensemble.actor(2).state.voters.nodeids, [1, 2, 3])
+
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) assert.ok(ensemble.actor(id).state.active, `node ${id}`)
 })
 
 test('the agreed versions are raised after a forced round if every voter participates', () => {
   const ensemble = new Ensemble({ voters: [1, 2] })
+
   ensemble.start(1, runs(1, 2))
   ensemble.start(2, runs(1, 1))
   ensemble.view([1, 2])
@@ -348,6 +397,7 @@ test('the agreed versions are raised after a forced round if every voter partici
   ensemble.view([1, 2])
   ensemble.force(1, {})
   ensemble.pass(1000)
+
   assert.ok(ensemble.actor(2).state.active)
   assert.is(ensemble.actor(2).machine.versions.machine, 2)
 })
@@ -355,6 +405,7 @@ test('the agreed versions are raised after a forced round if every voter partici
 for (const learner of [4, 101]) {
   test(`a lone learner on node ${learner % 100} cannot force a round if the operator names no new voters`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
     ensemble.start(learner, { mayVote: false })
     ensemble.view([1, 2, 3, learner])
     ensemble.deliver()
@@ -364,6 +415,7 @@ for (const learner of [4, 101]) {
     const { notices } = ensemble.actor(learner)
     const told = notices.map((notice) => notice.notice === 'obstacle' && notice.obstacle)
     assert.ok(told.some((obstacle) => obstacle && obstacle.reason === 'no-voter'))
+
     ensemble.submit(1, 'kept')
     ensemble.deliver()
     ensemble.view([1, 2, 3, learner])
@@ -374,22 +426,26 @@ for (const learner of [4, 101]) {
 
 test('an operator can make a lone learner the only voter, after reopening it as a standby', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+
   ensemble.start(4, { mayVote: true }, ensemble.crash(4))
   ensemble.view([4])
   ensemble.force(4, { missing: [1, 2, 3], voters: { nodeids: [4], policy: 'majority' } })
   ensemble.submit(4, 'alone')
   ensemble.pass(1000)
+
   assert.is(ensemble.words(4), 'alone')
 })
 
 test('a forced round does not take a log that no member can run, and reports the needed versions', () => {
   const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
+
   for (const id of [1, 2]) ensemble.start(id, runs(7, 7), ensemble.crash(id))
   ensemble.view([1], [2])
   ensemble.force(1, { missing: [2] })
   ensemble.pass(1000)
   const { state, notices } = ensemble.actor(1)
   assert.not(state.active)
+
   const told = notices.flatMap((notice) => (notice.notice === 'obstacle' ? [notice.obstacle] : []))
   const expected = { reason: 'version', needed: { protocol: 1, machine: 1 }, nodeids: [1] }
   assert.equal(

@@ -185,6 +185,7 @@ function confirmBesideRival(ensemble: Ensemble, holder: number, rival: number): 
     if (type === 'ack' && from === rival) return true
     return (to === rival) !== (from === rival)
   }
+
   ensemble.submit(rival, 'rival')
   ensemble.submit(rival, 'longer')
   commit(ensemble, 1, 'confirmed')

@@ -63,6 +63,7 @@ function promised(
     quorum: { quorate: true, ring },
     ...more,
   }
+
   return [{ nodeid, promise: promise as unknown as PromiseMessage }]
 }
 
@@ -80,13 +81,16 @@ function attendance(
 test('policy majority: a view is primary exactly when R5.20 says so', () => {
   const nodeids = [1, 2, 3]
   const participants = nodeids.map(participant)
+
   for (const list of listsOf(presences, 3)) {
     const voters = list.flatMap((presence, i) => promised(i + 1, presence, participants))
     const { primary } = evaluateView(attendance('majority', nodeids, voters))
     const everybody = !list.includes('absent')
     const isShown = list.includes('newest') || list.includes('older')
     const remember = list.filter((presence) => presence !== 'absent' && presence !== 'blank').length
+
     const expected = isShown ? remember >= 2 : everybody
+
     assert.is(primary, expected ? 'yes' : 'no', `${list}`)
   }
 })
@@ -97,7 +101,9 @@ test('a new group needs all voters, an answer of every member, and no sign of an
       for (const groupKnown of [false, true]) {
         const voters = list.flatMap((presence, i) => promised(i + 1, presence, []))
         const verdict = evaluateView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
+
         const expected = !list.includes('absent') && silent.length === 0 && !groupKnown
+
         assert.is(
           verdict.primary === 'yes' && verdict.basis === 'bootstrap',
           expected,
@@ -131,6 +137,7 @@ function allFacts(): VoterFacts[] {
       reportsFenced: reportsFenced === true,
     })),
   )
+
   const isAway = ({ presence }: VoterFacts): boolean => presence === 'absent'
   return [...states.filter((state) => !isAway(state)), ...states.filter(isAway).slice(0, 1)]
 }
@@ -138,6 +145,7 @@ function allFacts(): VoterFacts[] {
 function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Participant[]): NodePromise[] {
   const { presence, quorate, ofThisRing, isLeaving, sawCommit, reportsFenced } = facts
   const other = 3 - nodeid
+
   return promised(nodeid, presence, participants, {
     isLeaving,
     sawCommit,
@@ -165,11 +173,14 @@ function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
 test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
   const participants = [1, 2].map(participant)
   const states = allFacts()
+
   for (const first of states) {
     for (const second of states) {
       const pair = [first, second]
       const voters = pair.flatMap((facts, i) => promisedAs(i + 1, facts, participants))
+
       if (voters.length === 0) continue
+
       const { primary } = evaluateView(attendance('votequorum', [1, 2], voters))
       const expected = isPrimaryPair(pair) ? 'yes' : 'no'
       if (primary !== expected) assert.is(primary, expected, JSON.stringify(pair))
@@ -206,9 +217,11 @@ function restartCorosync(ensemble: Ensemble, id: number): void {
 
 test('an epoch begins when the view becomes quorate', () => {
   const ensemble = Ensemble.started({ voters }, 1, 2)
+
   ensemble.view([1, 2])
   ensemble.pass(200)
   assert.is(ensemble.actor(1).obstacle, 'no-quorum')
+
   ensemble.quorum([2], true)
   ensemble.quorum([1], true)
   ensemble.pass(200)
@@ -217,7 +230,9 @@ test('an epoch begins when the view becomes quorate', () => {
 
 testRule(test, 'a single voter waits for the other one, even if quorate', 'quorum-flag-alone', (protocol) => {
   const ensemble = pair(protocol)
+
   isolateNode1(ensemble)
+
   assert.not(isPrimary(ensemble, 1))
   assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 2'))
 })
@@ -228,8 +243,10 @@ testRule(
   'quorum-of-another-ring',
   (protocol) => {
     const ensemble = pair(protocol)
+
     ensemble.view([1, 2])
     ensemble.pass(1000)
+
     assert.not(isPrimary(ensemble, 1))
   },
 )
@@ -240,16 +257,20 @@ testRule(
   'alone-unfenced',
   (protocol) => {
     const ensemble = pair(protocol)
+
     isolateNode1(ensemble)
+
     assert.not(isPrimary(ensemble, 1))
   },
 )
 
 test('a single voter continues and commits after the other one was fenced', () => {
   const ensemble = pair()
+
   isolateNode1(ensemble)
   fence(ensemble, 1, 2)
   assert.ok(isPrimary(ensemble, 1))
+
   ensemble.submit(1, 'alone')
   ensemble.deliver()
   assert.is(ensemble.words(1), 'both alone')
@@ -258,11 +279,13 @@ test('a single voter continues and commits after the other one was fenced', () =
 
 test('the group waits if the only voter with the latest entries has lost its store', () => {
   const ensemble = pair()
+
   continueAlone(ensemble)
   ensemble.restartBlank(1)
   ensemble.start(2, {}, ensemble.crash(2))
   ensemble.takeTranscript()
   reunite(ensemble)
+
   assert.not(isPrimary(ensemble, 2))
   assert.equal(ensemble.actor(2).state.obstacle, { reason: 'lost-data', nodeids: [1] })
 })
@@ -270,6 +293,7 @@ test('the group waits if the only voter with the latest entries has lost its sto
 test('the group waits for the lost store even if most voters have theirs', () => {
   const three = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
   const ensemble = Ensemble.started({ voters: three }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.quorum([1, 2, 3], true)
   ensemble.pass(500)
@@ -281,6 +305,7 @@ test('the group waits for the lost store even if most voters have theirs', () =>
   ensemble.submit(1, 'alone')
   ensemble.deliver()
   assert.is(ensemble.words(1), 'all alone')
+
   ensemble.restartBlank(1)
   for (const id of [2, 3]) ensemble.start(id, {}, ensemble.crash(id))
   ensemble.takeTranscript()
@@ -293,19 +318,23 @@ test('the group waits for the lost store even if most voters have theirs', () =>
 
 test('the coordinator reports nothing if a fenced voter returns with a new disk', () => {
   const ensemble = pair()
+
   continueAlone(ensemble)
   ensemble.restartBlank(2)
   ensemble.takeTranscript()
   reunite(ensemble)
+
   assert.is(ensemble.words(2), 'both alone')
   assert.not(ensemble.takeTranscript().some((line) => line.includes('intact-minority')))
 })
 
 testRule(test, 'a single voter does not continue after a restart', 'alone-restarted', (protocol) => {
   const ensemble = pair(protocol)
+
   ensemble.start(1, {}, ensemble.crash(1))
   isolateNode1(ensemble)
   fence(ensemble, 1, 2)
+
   assert.not(isPrimary(ensemble, 1))
 })
 
@@ -315,11 +344,13 @@ testRule(
   'alone-without-commit',
   (protocol) => {
     const ensemble = pair(protocol)
+
     ensemble.view([1, 2])
     ensemble.quorum([1, 2], true)
     ensemble.lose = (_, __, { type }) => type === 'ack'
     ensemble.pass(30)
     assert.ok(isPrimary(ensemble, 1))
+
     isolateNode1(ensemble)
     fence(ensemble, 1, 2)
     assert.not(isPrimary(ensemble, 1))
@@ -328,31 +359,37 @@ testRule(
 
 test('a fencing report about a node in the view is refused', () => {
   const ensemble = pair()
+
   fence(ensemble, 1, 2)
   assert.equal(ensemble.takeTranscript(), ['1! fencing-rejected'])
   assert.ok(isPrimary(ensemble, 1))
+
   isolateNode1(ensemble)
   assert.not(isPrimary(ensemble, 1))
 })
 
 test('a fenced node that returns with its old log does not continue alone, and receives what it missed', () => {
   const ensemble = pair()
+
   continueAlone(ensemble)
   ensemble.start(2, {}, ensemble.crash(2))
   ensemble.view([2], [1])
   ensemble.quorum([2], true)
   ensemble.pass(1000)
   assert.not(isPrimary(ensemble, 2))
+
   reunite(ensemble)
   assert.is(ensemble.words(2), 'both alone')
 })
 
 test('policy votequorum: a commit needs every participating voter', () => {
   const ensemble = pair()
+
   ensemble.actor(2).slow = true
   ensemble.submit(1, 'word')
   ensemble.deliver()
   assert.is(ensemble.words(1), 'both')
+
   ensemble.sync(2)
   ensemble.deliver()
   assert.is(ensemble.words(1), 'both word')
@@ -360,9 +397,11 @@ test('policy votequorum: a commit needs every participating voter', () => {
 
 test('a fencing report that comes late still counts', () => {
   const ensemble = pair()
+
   isolateNode1(ensemble)
   ensemble.pass(60_000)
   fence(ensemble, 1, 2, 60_000)
+
   assert.ok(isPrimary(ensemble, 1))
 })
 
@@ -372,29 +411,35 @@ testRule(
   'outdated-fencing-report',
   (protocol) => {
     const ensemble = pair(protocol)
+
     continueAlone(ensemble)
     ensemble.start(2, {}, ensemble.crash(2))
     reunite(ensemble)
     ensemble.submit(1, 'again')
     ensemble.deliver()
     isolateNode1(ensemble)
+
     // Each of the three steps has taken a second.
     fence(ensemble, 1, 2, 3000)
+
     assert.not(isPrimary(ensemble, 1))
   },
 )
 
 testRule(test, 'a fencing report ends with its epoch', 'fencing-report-kept', (protocol) => {
   const ensemble = pair(protocol)
+
   restartCorosync(ensemble, 2)
   continueAlone(ensemble)
   reunite(ensemble)
   isolateNode1(ensemble)
+
   assert.not(isPrimary(ensemble, 1))
 })
 
 testRule(test, 'a report of an earlier epoch does not count', 'fencing-report-of-any-epoch', (protocol) => {
   const ensemble = pair(protocol)
+
   ensemble.start(3)
   meet(ensemble, [1, 2, 3])
   restartCorosync(ensemble, 2)
@@ -402,25 +447,30 @@ testRule(test, 'a report of an earlier epoch does not count', 'fencing-report-of
   fence(ensemble, 3, 2)
   reunite(ensemble)
   meet(ensemble, [1, 3])
+
   assert.not(isPrimary(ensemble, 1))
 })
 
 testRule(test, 'a voter that lost Corosync does not continue alone', 'alone-after-down', (protocol) => {
   const ensemble = pair(protocol)
+
   restartCorosync(ensemble, 2)
   continueAlone(ensemble)
   ensemble.crash(1)
   meet(ensemble, [2])
   fence(ensemble, 2, 1)
+
   assert.not(isPrimary(ensemble, 2))
 })
 
 test('policy majority: a fencing report starts no round', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.view([1], [2, 3])
   ensemble.deliver()
   ensemble.takeTranscript()
   ensemble.input(1, { type: 'fenced', nodeid: 2, agoMs: 0 })
+
   assert.equal(ensemble.takeTranscript(), [])
 })
 
@@ -432,8 +482,10 @@ function blankMembers(ids: readonly number[], protocol?: Protocol): Ensemble {
 
 test('a new group begins with all voters', () => {
   const ensemble = blankMembers([1, 2, 3])
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   assert.equal(ensemble.takeTranscript(), [
     '1: prepare 1.1',
     '1: promise 1.1',
@@ -452,19 +504,23 @@ test('a new group begins with all voters', () => {
 
 testRule(test, 'a majority of blank voters does not begin a group', 'bootstrap-from-majority', (protocol) => {
   const ensemble = blankMembers([1, 2], protocol)
+
   ensemble.view([1, 2])
   ensemble.pass(1000)
+
   assert.is(ensemble.actor(1).state.group, null)
   assert.ok(ensemble.takeTranscript().includes('1! bootstrap: 3'))
 })
 
 test('a new group waits for a member that does not answer, and reports it', () => {
   const ensemble = blankMembers([1, 2, 3])
+
   ensemble.start(4).hung = true
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(1000)
   assert.is(ensemble.actor(1).state.group, null)
   assert.ok(ensemble.takeTranscript().includes('1! bootstrap: 4'))
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   assert.is(ensemble.actor(3).state.commit, 1)
@@ -476,6 +532,7 @@ testRule(
   'blank-never-intact',
   (protocol) => {
     const ensemble = blankMembers([1, 2, 3], protocol)
+
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'install')
     ensemble.lose = (to, _, { type }) => type === 'install' && to !== 1
@@ -483,6 +540,7 @@ testRule(
     ensemble.view([2, 3])
     ensemble.pass(500)
     assert.is(ensemble.actor(2).obstacle, 'bootstrap')
+
     ensemble.lose = () => false
     ensemble.view([1, 2])
     ensemble.pass(500)
@@ -493,9 +551,11 @@ testRule(
 
 test('blank voters do not begin a new group beside a learner that has the state', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(1000)
+
   assert.is(ensemble.actor(1).obstacle, 'bootstrap')
   assert.is(ensemble.actor(1).state.group, null)
 })

@@ -38,6 +38,7 @@ function forcedApart(ids: readonly number[], protocol?: Protocol): Ensemble {
     forceAlone(ensemble, id)
     write(ensemble, id, `${id}`)
   }
+
   return ensemble
 }
 
@@ -72,18 +73,21 @@ function expectUnited(ensemble: Ensemble, ids: readonly number[], words: string)
  */
 function forcedInTurn(abandoned: number, live: number, protocol?: Protocol): Ensemble {
   const ensemble = pair(protocol)
+
   for (const [id, other, word] of [
     [abandoned, live, 'abandoned'],
     [live, abandoned, 'live'],
   ] as const) {
     restart(ensemble, id)
     meet(ensemble, [id])
+
     // The rounds of this wait give the abandoned generation the higher ballot.
     if (id === abandoned) ensemble.pass(30_000)
     ensemble.force(id, { missing: [other] })
     ensemble.pass(1000)
     write(ensemble, id, word)
   }
+
   restart(ensemble, abandoned)
   return ensemble
 }
@@ -93,12 +97,15 @@ for (const [abandoned, live, fault] of [
   [1, 2, 'sibling-resumes'],
 ] as const) {
   const name = `node ${live} keeps serving when node ${abandoned} returns with an abandoned generation`
+
   testRule(test, name, fault, (protocol) => {
     const ensemble = forcedInTurn(abandoned, live, protocol)
+
     merge(ensemble, [1, 2])
     const { adoptions } = ensemble.actor(live).state
     ensemble.pass(60_000)
     write(ensemble, live, 'more')
+
     expectNodes(ensemble, { [live]: 'both live more', [abandoned]: 'both abandoned (siblings)' })
     assert.is(ensemble.actor(live).state.adoptions, adoptions)
     for (const id of [1, 2]) {
@@ -113,10 +120,12 @@ testRule(
   'sibling-not-awaited',
   (protocol) => {
     const ensemble = forcedInTurn(1, 2, protocol)
+
     ensemble.lose = (to, from) => to !== from
     meet(ensemble, [1, 2])
     ensemble.lose = () => false
     ensemble.pass(30_000)
+
     expectNodes(ensemble, { 1: 'both abandoned (siblings)', 2: 'both live' })
   },
 )
@@ -127,10 +136,12 @@ testRule(
   'sibling-forgotten',
   (protocol) => {
     const ensemble = forcedInTurn(2, 1, protocol)
+
     merge(ensemble, [1, 2])
     restart(ensemble, 1)
     for (let views = 0; views < 2; views++) merge(ensemble, [2])
     expectNodes(ensemble, { 2: 'both abandoned (siblings)' })
+
     merge(ensemble, [1, 2])
     choose(ensemble, 1, 1)
     expectUnited(ensemble, [1, 2], 'both live')
@@ -139,26 +150,32 @@ testRule(
 
 test('after the sides have met, a partition leaves only the live one serving', () => {
   const ensemble = forcedInTurn(2, 1)
+
   merge(ensemble, [1, 2])
   for (const id of [1, 2]) merge(ensemble, [id])
+
   expectNodes(ensemble, { 1: 'both live', 2: 'both abandoned (siblings)' })
 })
 
 test('a side that waits can be chosen after the other has died', () => {
   const ensemble = forcedInTurn(2, 1)
+
   merge(ensemble, [1, 2])
   ensemble.crash(1)
   merge(ensemble, [2])
   ensemble.force(2, { logOf: 2, missing: [1] })
   ensemble.pass(30_000)
+
   expectUnited(ensemble, [2], 'both abandoned')
 })
 
 test('a restarted generation does not wait for ever for a member that hangs', () => {
   const ensemble = forcedApart([1])
+
   restart(ensemble, 1)
   ensemble.actor(2).hung = true
   merge(ensemble, [1, 2])
+
   expectNodes(ensemble, { 1: 'all 1' })
 })
 
@@ -177,6 +194,7 @@ for (const restarted of [[], [2], [3], [2, 3]]) {
       for (const at of [1, 2, 3]) {
         for (const chosen of [2, 3]) {
           const ensemble = forcedApart([2, 3])
+
           for (const id of restarted) restart(ensemble, id)
           if (bystander === 'blank') ensemble.restartBlank(1)
           merge(ensemble, [1, 2, 3])
@@ -186,6 +204,7 @@ for (const restarted of [[], [2], [3], [2, 3]]) {
             2: side(2),
             3: side(3),
           })
+
           choose(ensemble, at, chosen)
           expectUnited(ensemble, [1, 2, 3], `all ${chosen}`)
           assert.equal(ensemble.actor(at).state.voters.nodeids, [chosen])
@@ -201,16 +220,20 @@ testRule(
   'siblings-share-rounds',
   (protocol) => {
     const ensemble = forcedApart([1, 2], protocol)
+
     merge(ensemble, [1, 2, 3])
+
     expectNodes(ensemble, { 1: 'all 1', 2: 'all 2', 3: 'all (siblings)' })
   },
 )
 
 test('a node that has met only one side belongs to that side', () => {
   const ensemble = forcedApart([1, 2])
+
   merge(ensemble, [2, 3])
   merge(ensemble, [1, 3])
   expectNodes(ensemble, { 1: 'all 1', 3: 'all 2 (siblings)' })
+
   choose(ensemble, 1, 1)
   merge(ensemble, [1, 2, 3])
   expectUnited(ensemble, [1, 2, 3], 'all 1')
@@ -218,32 +241,39 @@ test('a node that has met only one side belongs to that side', () => {
 
 test('an order that names no log chooses nothing', () => {
   const ensemble = forcedInTurn(1, 2)
+
   merge(ensemble, [1, 2])
   for (const id of [1, 2]) {
     ensemble.force(id, { missing: [3 - id] })
     ensemble.pass(30_000)
   }
+
   expectNodes(ensemble, { 1: 'both abandoned (siblings)', 2: 'both live' })
 })
 
 testRule(test, 'one choice replaces three siblings', 'sibling-not-replaced', (protocol) => {
   const ensemble = forcedApart([1, 2, 3], protocol)
+
   merge(ensemble, [1, 2, 3])
   assert.equal(findConflict(ensemble.actor(3).state), { reason: 'siblings', sides: [[1], [2], [3]] })
+
   choose(ensemble, 1, 2)
   expectUnited(ensemble, [1, 2, 3], 'all 2')
 })
 
 test('a choice does not replace a sibling that is absent', () => {
   const ensemble = forcedApart([1, 2, 3])
+
   merge(ensemble, [1, 2])
   choose(ensemble, 1, 2)
   merge(ensemble, [1, 2, 3])
+
   expectNodes(ensemble, { 1: 'all 2', 2: 'all 2', 3: 'all 3' })
 })
 
 test('a choice waits for a sibling with a slow disk', () => {
   const ensemble = forcedApart([1, 2])
+
   merge(ensemble, [1, 2])
   ensemble.actor(2).slow = true
   ensemble.force(1, { logOf: 1 })
@@ -251,36 +281,43 @@ test('a choice waits for a sibling with a slow disk', () => {
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   ensemble.pass(30_000)
+
   expectUnited(ensemble, [1, 2], 'all 1')
 })
 
 test('no takeover interrupts a choice that waits for a member that hangs', () => {
   const ensemble = forcedApart([1, 2])
+
   ensemble.actor(3).hung = true
   meet(ensemble, [1, 2, 3])
   ensemble.force(2, { logOf: 2 })
   ensemble.pass(1000)
+
   expectUnited(ensemble, [1, 2], 'all 2')
 })
 
 test('a choice survives a power failure before the other side has fetched anything', () => {
   const ensemble = forcedInTurn(1, 2)
+
   merge(ensemble, [1, 2])
   ensemble.force(1, { logOf: 2 })
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   for (const id of [1, 2]) restart(ensemble, id)
   merge(ensemble, [1, 2])
+
   expectUnited(ensemble, [1, 2], 'both live')
 })
 
 test('a side that starts a round during the choice gives way', () => {
   const ensemble = forcedApart([1, 2])
+
   merge(ensemble, [1, 2])
   ensemble.force(1, { logOf: 1 })
   ensemble.deliverUntil(({ type }) => type === 'promise')
   ensemble.now = ensemble.actor(2).engine.deadlineMs
   ensemble.input(2, { type: 'time' })
   ensemble.pass(30_000)
+
   expectUnited(ensemble, [1, 2], 'all 1')
 })
 
@@ -295,32 +332,41 @@ function afterChain(forces: number, protocol?: Protocol): Ensemble {
 
 testRule(test, 'a chain of forced rounds needs no choice', 'only-parent-generation', (protocol) => {
   const ensemble = afterChain(replacedMax, protocol)
+
   merge(ensemble, [1, 2, 3])
+
   expectUnited(ensemble, [1, 2, 3], 'all 1 later')
 })
 
 test('a generation that has dropped out of the record counts as a sibling, unless it is the first', () => {
   const ensemble = afterChain(replacedMax + 1)
+
   assert.is(ensemble.actor(1).state.group?.replaced.length, replacedMax)
+
   merge(ensemble, [1, 3])
   merge(ensemble, [1, 2, 3])
   expectNodes(ensemble, { 1: 'all 1 later', 2: 'all 1 (siblings)', 3: 'all 1 later' })
+
   choose(ensemble, 1, 1)
   expectUnited(ensemble, [1, 2, 3], 'all 1 later')
 })
 
 test('more forced rounds on one side do not outrank the other', () => {
   const ensemble = forcedApart([1, 2, 2, 2])
+
   merge(ensemble, [1, 2])
+
   expectNodes(ensemble, { 1: 'all 1', 2: 'all 2 2 2' })
 })
 
 test('a forced group and a new one, as after a restore, keep their data and report each other', () => {
   const ensemble = forcedApart([1])
+
   ensemble.restartBlank(2)
   forceAlone(ensemble, 2)
   write(ensemble, 2, 'new')
   merge(ensemble, [1, 2])
+
   expectNodes(ensemble, { 1: 'all 1', 2: 'new' })
   for (const id of [1, 2]) {
     assert.equal(findConflict(ensemble.actor(id).state), {

@@ -32,22 +32,27 @@ function nextParticipants(ensemble: Ensemble): number[] {
 
 testRule(test, 'rounds do not wait for a disk that was late before', 'no-reserved-ballots', (protocol) => {
   const ensemble = withReservation(protocol)
+
   ensemble.view(all)
   ensemble.submit(3, 'word')
   ensemble.deliver()
+
   assertAllHave(ensemble, 'word')
 })
 
 testRule(test, 'the promise of a reserved ballot survives a crash', 'reservation-not-stored', (protocol) => {
   const ensemble = withReservation(protocol)
   const { promised } = ensemble.actor(3).state
+
   const restarted = ensemble.start(3, {}, ensemble.crash(3))
+
   assert.ok(compareBallots(restarted.state.promised, promised) >= 0)
   assert.equal(nextParticipants(ensemble), all)
 })
 
 test('a PROMISE that shows entries which are not on disk commits none of them', () => {
   const ensemble = withReservation()
+
   ensemble.view([1, 3], [2])
   ensemble.submit(1, 'word')
   ensemble.deliver()
@@ -55,6 +60,7 @@ test('a PROMISE that shows entries which are not on disk commits none of them', 
   ensemble.deliver()
   assert.ok(ensemble.actor(3).state.active)
   assert.is(ensemble.words(1), '')
+
   ensemble.sync(3)
   ensemble.deliver()
   assert.is(ensemble.words(1), 'word')
@@ -63,32 +69,39 @@ test('a PROMISE that shows entries which are not on disk commits none of them', 
 test('a member reserves again when its ballots are used up', () => {
   const ensemble = withReservation()
   let missed = 0
+
   for (let view = 0; view < 150; view++) {
     if (!nextParticipants(ensemble).includes(3)) missed += 1
     ensemble.sync(3)
     ensemble.deliver()
   }
+
   assert.is(missed, 1)
 })
 
 testRule(test, 'a member whose disk hangs stays out', 'promise-despite-backlog', (protocol) => {
   const ensemble = withReservation(protocol)
+
   ensemble.pass(30_000)
+
   assert.equal(nextParticipants(ensemble), [1, 2])
 })
 
 testRule(test, 'a member whose backlog is full stays out', 'promise-despite-backlog', (protocol) => {
   const ensemble = withReservation(protocol)
+
   for (let entry = 0; entry < 20; entry++) {
     ensemble.submit(1, 'word')
     ensemble.deliver()
   }
+
   assert.equal(nextParticipants(ensemble), [1, 2])
 })
 
 testRule(test, 'rounds stop waiting for a late member, until it is prompt', 'no-wait-budget', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
   const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
+
   ensemble.lose = (to, from, message) => {
     if (from === 3 && message.type === 'promise') delayed.push({ dueMs: ensemble.now + 1000, to, message })
     return from === 3
@@ -100,7 +113,9 @@ testRule(test, 'rounds stop waiting for a late member, until it is prompt', 'no-
     if (!ensemble.actor(2).state.active) stalledMs += 50
     for (const { dueMs, to, message } of delayed) if (dueMs === ensemble.now) ensemble.inject(to, 3, message)
   }
+
   assert.ok(stalledMs < 2000, `stalled for ${stalledMs} ms`)
+
   ensemble.lose = () => false
   ensemble.pass(30_000)
   assertAllHave(ensemble, '')
@@ -114,10 +129,14 @@ test('a member that is always a little late can become a voter, even after it ha
     if (isLate) delayed.push({ dueMs: ensemble.now + 90, to, message })
     return isLate
   }
+
   const { state } = ensemble.actor(1)
+
   for (let change = 0; change < 20; change++) {
     const voters = change % 2 === 0 ? [1, 2] : all
+
     ensemble.change(1, voters)
+
     for (let ms = 0; ms < 120_000 && `${state.voters.nodeids}` !== `${voters}`; ms += 10) {
       ensemble.pass(10)
       while (delayed[0] !== undefined && delayed[0].dueMs <= ensemble.now) {
@@ -125,6 +144,7 @@ test('a member that is always a little late can become a voter, even after it ha
         ensemble.inject(to, 3, message)
       }
     }
+
     assert.equal(state.voters.nodeids, voters, `change ${change}`)
   }
 })
@@ -132,6 +152,7 @@ test('a member that is always a little late can become a voter, even after it ha
 testRule(test, 'a pause defers a takeover, but only once', 'pauses-ignored', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
   ensemble.view(all)
+
   for (const takeovers of [0, 1]) {
     ensemble.now += 3000
     ensemble.input(3, { type: 'time' })

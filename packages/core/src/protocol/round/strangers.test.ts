@@ -25,6 +25,7 @@ const three = { voters: [1, 2, 3] }
  */
 function besideOthers(one: Ensemble): Ensemble {
   const two = new Ensemble(three)
+
   // Node 1 starts twice, so that the incarnations, and with them the group id, differ from those in `one`.
   for (const id of [1, 1, 2, 3]) two.start(id)
   two.view([1, 2, 3])
@@ -38,11 +39,13 @@ function besideOthers(one: Ensemble): Ensemble {
 for (const stranger of [1, 5]) {
   test(`node ${stranger} with unrelated voters does not disturb the group of nodes 2, 3 and 4`, () => {
     const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
+
     ensemble.start(stranger, others(stranger, 6))
     ensemble.view([2, 3, 4, stranger])
     ensemble.pass(60_000)
     ensemble.submit(3, 'word')
     ensemble.deliver()
+
     for (const id of [2, 3, 4]) assert.is(ensemble.words(id), 'word')
     for (const { stopped } of ensemble.actors.values()) assert.is(stopped, null)
     assert.is(ensemble.actor(stranger).state.group, null)
@@ -53,10 +56,12 @@ for (const stranger of [1, 5]) {
 
 test('a replica reports that its missing voters are here, but in another group', () => {
   const ensemble = besideOthers(Ensemble.running(three, 1, 2, 3))
+
   ensemble.view([1, 102])
   ensemble.pass(1000)
   // Node 3 may belong to node 1's group. The two would then be a majority.
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'no-quorum', missing: [3] })
+
   ensemble.view([1, 102, 103])
   ensemble.pass(1000)
   assert.equal(ensemble.actor(102).state.voters, ensemble.actor(1).state.voters)
@@ -66,34 +71,41 @@ test('a replica reports that its missing voters are here, but in another group',
 test('with either policy, a blank voter alone reports that its group has not started', () => {
   for (const policy of ['majority', 'votequorum'] as const) {
     const ensemble = new Ensemble({ voters: [1, 2] })
+
     ensemble.start(1, { voters: { nodeids: [1, 2], policy } })
     ensemble.view([1])
     ensemble.pass(5000)
+
     assert.equal(ensemble.actor(1).state.obstacle, { reason: 'bootstrap', missing: [2] })
   }
 })
 
 test('a new node with another policy reports that policy, and that only the others have data', () => {
   const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
+
   ensemble.start(3, { voters: { nodeids: [1, 2, 3], policy: 'votequorum' } })
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
+
   const expected = { reason: 'strangers', nodeids: [1, 2], data: 'there', policy: 'majority' }
   assert.equal(ensemble.actor(3).state.obstacle, expected)
 })
 
 test('a voter reports that its replaced peer has another policy, and no data', () => {
   const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
+
   ensemble.crash(2)
   ensemble.start(2, { voters: { nodeids: [1, 2], policy: 'votequorum' } })
   ensemble.view([1, 2])
   ensemble.pass(5000)
+
   const expected = { reason: 'strangers', nodeids: [2], data: 'here', policy: 'votequorum' }
   assert.equal(ensemble.actor(1).state.obstacle, expected)
 })
 
 test('a stranger beside blank voters neither begins a group nor stops anybody', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
+
   ensemble.start(4, others(1, 2, 3, 4))
   ensemble.view([1, 2, 4])
   ensemble.pass(10_000)
@@ -101,24 +113,29 @@ test('a stranger beside blank voters neither begins a group nor stops anybody', 
     assert.is(state.group, null)
     assert.is(stopped, null)
   }
+
   const rounds = ensemble.transcript.filter((line) => line.includes('prepare')).length
   assert.ok(rounds <= 10_000 / 100, `${rounds} rounds in 10 s`)
 })
 
 test('a replica stops if a majority of its voters has begun another group', () => {
   const ensemble = besideOthers(Ensemble.running(three, 1, 2, 3))
+
   ensemble.view([1, 102, 103])
   ensemble.pass(5000)
+
   assert.equal([ensemble.actor(1).stopped, ensemble.actor(102).stopped], ['other-group', null])
 })
 
 test('a voter that knows of no committed entry also stops if a majority has begun another group', () => {
   const one = Ensemble.started(three, 1, 2, 3)
+
   one.view([1, 2, 3])
   one.lose = (_, __, { type }) => type === 'ack'
   one.deliver()
   const { blank, certain } = one.actor(1).state
   assert.equal({ blank, certain }, { blank: false, certain: 0 })
+
   const ensemble = besideOthers(one)
   ensemble.view([1, 102, 103])
   ensemble.pass(5000)
@@ -127,11 +144,14 @@ test('a voter that knows of no committed entry also stops if a majority has begu
 
 test('an INSTALL of another group does not stop a replica that it lists', () => {
   const ensemble = Ensemble.running(three, 1, 2, 3, 4)
+
   const install = ensemble.actor(1).state.installed?.install
   assert.ok(install)
+
   const { nodeid, incarnation } = ensemble.actor(4).state.self
   const ballot = { number: install.ballot.number + 1, nodeid, incarnation }
   const group = { ...install.group, random: install.group.random + 1 }
+
   // A forged message can also name other incarnations of these processes.
   const renamed = install.participants.map((each) => ({
     ...each,
@@ -140,6 +160,7 @@ test('an INSTALL of another group does not stop a replica that it lists', () => 
   for (const participants of [install.participants, renamed]) {
     for (const id of [1, 2, 3]) ensemble.inject(id, 4, { ...install, ballot, group, participants })
   }
+
   ensemble.submit(1, 'word')
   ensemble.pass(1000)
   for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'word')
@@ -147,6 +168,7 @@ test('an INSTALL of another group does not stop a replica that it lists', () => 
 
 test('two processes that claim the same vote do not count, and start no rounds', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.start(102)
   ensemble.view([1, 2, 102, 3])
   ensemble.pass(60_000)
@@ -155,16 +177,19 @@ test('two processes that claim the same vote do not count, and start no rounds',
   assert.is(ensemble.words(3), 'word')
   assert.ok(ensemble.transcript.includes('1! two-votes'))
   assert.ok(ensemble.transcript.includes('1: install 2.1 at 1 for 1 3'))
+
   const prepares = ensemble.transcript.filter((line) => line.includes('prepare'))
   assert.equal(prepares, ['1: prepare 2.1'])
 })
 
 test('no round starts if a second process claims a vote after the epoch has begun', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.start(102).slow = true
   ensemble.view([1, 2, 102, 3])
   ensemble.pass(100)
   assert.ok(ensemble.takeTranscript().includes('1: install 2.1 at 1 for 1 2 3'))
+
   ensemble.sync(102)
   ensemble.pass(10_000)
   assert.equal(ensemble.takeTranscript(), ['102: promise 2.1', '1! two-votes'])
@@ -172,9 +197,11 @@ test('no round starts if a second process claims a vote after the epoch has begu
 
 test('a replica with a longer list of voters uses the voter set of the group that it meets', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.start(4, { ...others(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
+
   const { state } = ensemble.actor(4)
   assert.equal(state.voters.nodeids, [1, 2, 3])
   assert.is(state.role, 'standby')
@@ -183,18 +210,22 @@ test('a replica with a longer list of voters uses the voter set of the group tha
 
 test("a replica with a longer list of voters uses the group's voter set even if it begins as the coordinator", () => {
   const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
+
   ensemble.start(1, { ...others(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
+
   assert.is(ensemble.actor(1).state.role, 'standby')
   assert.is(ensemble.actor(1).state.commit, 2)
 })
 
 test('a replica without a group does not join one with another quorum policy', () => {
   const ensemble = Ensemble.running(three, 1, 2, 3)
+
   ensemble.start(4, { voters: { nodeids: [1, 2, 3], policy: 'votequorum' } })
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(1000)
+
   assert.equal([ensemble.actor(1).state.active, ensemble.actor(4).state.group], [true, null])
 })
 
@@ -202,15 +233,19 @@ test('a ballot far above all others is ignored', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const prepare = ensemble.prepareFor(3, 2)
   const ballot = { ...prepare.ballot, number: Number.MAX_SAFE_INTEGER }
+
   ensemble.inject(3, 2, { ...prepare, ballot })
+
   assert.ok(ensemble.actor(3).state.active)
   assert.equal(ensemble.takeTranscript(), [])
 })
 
 for (const isListed of [true, false]) {
   const what = isListed ? 'lists it' : 'does not list it'
+
   test(`a replica silenced by a stranger's REFUSE starts rounds again after an INSTALL that ${what}`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
     ensemble.start(4, others(4))
     ensemble.crash(1)
     ensemble.start(1)
@@ -221,6 +256,7 @@ for (const isListed of [true, false]) {
     const refusal = { ballot, promised, reason: 'stranger', group, voters, commit } as const
     ensemble.inject(1, 4, { type: 'refuse', ...refusal })
     assert.is(ensemble.actor(1).state.uncounted, 'beside-strangers')
+
     // This replica's PROMISE is late, so the others install an epoch without it.
     if (!isListed) ensemble.actor(1).slow = true
     ensemble.pass(5000)
@@ -243,12 +279,15 @@ function blankMembers(...ids: readonly number[]): Ensemble {
 function onlyStoredBy(ensemble: Ensemble, id: number): void {
   ensemble.lose = (to, _, { type }) => type === 'install' && to !== id
   ensemble.deliver()
+
   assert.is(ensemble.actor(id).state.blank, false)
+
   ensemble.lose = () => false
 }
 
 test('if two learners remember different groups, a forced round continues the one that has begun', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 5)
+
   ensemble.submit(5, 'kept')
   ensemble.deliver()
   const { group } = ensemble.actor(5).state
@@ -260,6 +299,7 @@ test('if two learners remember different groups, a forced round continues the on
   ensemble.view([1, 2, 3, 4, 5])
   ensemble.pass(500)
   assert.is(ensemble.words(5), 'kept')
+
   ensemble.force(1, {})
   ensemble.pass(2000)
   assert.is(ensemble.actor(1).state.group?.random, group?.random)
@@ -268,6 +308,7 @@ test('if two learners remember different groups, a forced round continues the on
 
 test('a listed standby that alone has stored the first epoch does not prevent the next group', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
+
   for (const id of [1, 2, 3]) ensemble.start(id, { votersMax: 2 })
   ensemble.view([1, 2, 3])
   onlyStoredBy(ensemble, 3)
@@ -275,15 +316,18 @@ test('a listed standby that alone has stored the first epoch does not prevent th
     ensemble.crash(id)
     ensemble.start(id, { votersMax: 2 })
   }
+
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
   ensemble.submit(1, 'begun')
   ensemble.deliver()
+
   assert.equal([ensemble.words(3), ensemble.actor(3).state.voters.nodeids], ['begun', [1, 2]])
 })
 
 test('the log of a group that never began cannot be forced on another group', () => {
   const ensemble = blankMembers(1, 2, 3, 4)
+
   ensemble.view([1, 2, 3, 4])
   onlyStoredBy(ensemble, 4)
   ensemble.view([1, 2, 3])
@@ -297,6 +341,7 @@ test('the log of a group that never began cannot be forced on another group', ()
   ensemble.force(1, { missing: [3], logOf: 4 })
   ensemble.pass(2000)
   assert.is(ensemble.words(2), 'kept')
+
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(5000)
   assert.is(ensemble.words(3), 'kept')
@@ -305,9 +350,11 @@ test('the log of a group that never began cannot be forced on another group', ()
 
 test('a node that became a voter by force can continue the group after its restart', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
+
   for (const id of [1, 2, 4]) ensemble.start(id, { mayVote: true })
   ensemble.view([1, 2, 4])
   ensemble.pass(100)
+
   // Node 1 does not receive the INSTALL.
   ensemble.lose = (to, _, { type }) => type === 'install' && to === 1
   const voters: VoterSet = { nodeids: [1, 2, 4], policy: 'majority' }
@@ -316,6 +363,7 @@ test('a node that became a voter by force can continue the group after its resta
   ensemble.lose = () => false
   const { group } = ensemble.actor(4).state
   assert.ok(group)
+
   const disk = ensemble.crash(4)
   ensemble.crash(2)
   ensemble.start(4, { mayVote: true }, disk)
@@ -327,17 +375,20 @@ test('a node that became a voter by force can continue the group after its resta
 
 test("a new group can begin although a learner on a voter's node remembers a group that never began", () => {
   const ensemble = blankMembers(1, 2, 3)
+
   ensemble.start(103, { mayVote: false })
   ensemble.view([1, 2, 3, 103])
   onlyStoredBy(ensemble, 103)
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 103])
   ensemble.pass(5000)
+
   assert.ok(ensemble.actor(1).state.commit > 0)
 })
 
 test('a forced group that never began does not replace a group that has begun', () => {
   const ensemble = blankMembers(1, 2, 4)
+
   ensemble.view([1, 2, 4])
   ensemble.pass(100)
   ensemble.force(1, { missing: [3] })
@@ -347,6 +398,7 @@ test('a forced group that never began does not replace a group that has begun', 
   ensemble.view([1, 2, 3])
   ensemble.pass(500)
   assert.ok(ensemble.actor(3).state.commit > 0)
+
   ensemble.submit(2, 'kept')
   ensemble.deliver()
   ensemble.crash(1)
@@ -362,6 +414,7 @@ test('a forced group that never began does not replace a group that has begun', 
 
 test('a learner keeps its state beside a forced group that never began', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 5)
+
   ensemble.submit(5, 'kept')
   ensemble.deliver()
   ensemble.restartBlank(1, 2, 3)
@@ -376,13 +429,16 @@ test('a learner keeps its state beside a forced group that never began', () => {
   ensemble.takeTranscript()
   ensemble.force(1, {})
   ensemble.pass(2000)
+
   assert.is(ensemble.actor(5).stopped, null)
   assert.is(ensemble.words(1), 'kept')
 })
 
 const otherVoters = 'a group that never began does not prevent a new one, even with other voters'
+
 testRule(test, otherVoters, 'unbegun-group-kept', (protocol) => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 4)
+
   ensemble.view([1, 2, 4])
   ensemble.pass(100)
   const voters: VoterSet = { nodeids: [1, 2], policy: 'majority' }
@@ -392,11 +448,13 @@ testRule(test, otherVoters, 'unbegun-group-kept', (protocol) => {
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(10_000)
+
   assert.ok(ensemble.actor(3).state.commit > 0)
 })
 
 test('of two groups that never began, a forced round continues the one whose log the operator names', () => {
   const ensemble = blankMembers(1, 2, 3, 4, 5)
+
   ensemble.view([1, 2, 3, 4], [5])
   onlyStoredBy(ensemble, 4)
   ensemble.view([1, 2, 3, 5], [4])
@@ -407,6 +465,7 @@ test('of two groups that never began, a forced round continues the one whose log
   ensemble.force(1, { missing: [3] })
   ensemble.deliver()
   assert.is(ensemble.actor(1).state.obstacle?.reason, 'groups')
+
   ensemble.pass(2000)
   ensemble.force(1, { missing: [3], logOf: 4 })
   ensemble.pass(2000)
@@ -419,11 +478,13 @@ test('of two groups that never began, a forced round continues the one whose log
 test('blank voters do not begin a group if a learner names a group of other voters, which may exist elsewhere', () => {
   const ensemble = blankMembers(1, 2, 3)
   const voters: VoterSet = { nodeids: [5, 6, 7], policy: 'majority' }
+
   for (const id of [5, 6, 7]) ensemble.start(id, { voters, mayVote: true })
   ensemble.start(4, { voters })
   ensemble.view([4, 5, 6, 7])
   ensemble.deliverUntil(({ type }) => type === 'ack')
   assert.is(ensemble.actor(4).state.blank, false)
+
   ensemble.view([5, 6, 7], [1, 2, 3, 4])
   ensemble.pass(500)
   assert.is(ensemble.actor(1).obstacle, 'bootstrap')
@@ -446,31 +507,38 @@ function assertOneGroup(ensemble: Ensemble): void {
 }
 
 const unstored = 'a learner whose group never began joins the group that the voters begin'
+
 testRule(test, `${unstored} while the learner is in the view`, 'unbegun-group-kept', (protocol) => {
   const ensemble = knownToLearnerOnly(protocol)
+
   ensemble.view([2, 3, 4], [1])
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(500)
+
   assertOneGroup(ensemble)
 })
 
 testRule(test, `${unstored} while the learner is away`, 'unbegun-group-kept', (protocol) => {
   const ensemble = knownToLearnerOnly(protocol)
+
   ensemble.view([1, 2, 3])
   ensemble.pass(500)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(500)
+
   assertOneGroup(ensemble)
 })
 
 testRule(test, `${unstored}, even if the coordinator has lost its disk`, 'unbegun-group-kept', (protocol) => {
   const ensemble = knownToLearnerOnly(protocol)
+
   ensemble.view([1, 2, 3])
   ensemble.pass(500)
   ensemble.crash(1)
   ensemble.start(1)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(500)
+
   assertOneGroup(ensemble)
 })
 

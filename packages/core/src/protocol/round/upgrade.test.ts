@@ -36,10 +36,12 @@ testRule(
   'trial-before-catching-up',
   (protocol) => {
     const ensemble = almostUpgraded(protocol)
+
     ensemble.view([1, 2], [3])
     ensemble.submit(1, 'word')
     ensemble.deliver()
     assert.equal(trials(ensemble), [0, 0, 0])
+
     upgradeLast(ensemble)
     ensemble.pass(60_000)
     assert.equal(installs(ensemble), [
@@ -59,19 +61,23 @@ testRule(
 
 testRule(test, 'commands wait during the trial', 'proposals-during-trial', (protocol) => {
   const ensemble = almostUpgraded(protocol)
+
   upgradeLast(ensemble)
   ensemble.deliverUntil(({ type }) => type === 'tried')
   ensemble.submit(2, 'word')
   ensemble.deliver()
+
   assert.equal([versions(ensemble), trials(ensemble), ensemble.words(1)], [[2, 2, 2], [1, 1, 1], 'word'])
 })
 
 testRule(test, 'no command comes between the trial and the switch', 'outdated-trial-counted', (protocol) => {
   const ensemble = almostUpgraded(protocol)
+
   upgradeLast(ensemble)
   ensemble.deliverUntil(({ type }) => type === 'tried')
   ensemble.submit(2, unmigratable)
   ensemble.deliver()
+
   const { log } = ensemble.actor(1).state
   const ofCommands = log.slice(0, log.last).findIndex(({ body }) => body.type === 'commands') + 1
   assert.equal([log.versionsAt(ofCommands).machine, versions(ensemble)], [2, [2, 2, 2]])
@@ -79,6 +85,7 @@ testRule(test, 'no command comes between the trial and the switch', 'outdated-tr
 
 test('after a failed trial, the group continues with its version, and tries again only in the next view', () => {
   const ensemble = almostUpgraded()
+
   ensemble.submit(1, unmigratable)
   ensemble.deliver()
   upgradeLast(ensemble)
@@ -92,6 +99,7 @@ test('after a failed trial, the group continues with its version, and tries agai
     ],
   )
   assert.is(ensemble.words(2), `${unmigratable} later`)
+
   ensemble.view(all)
   ensemble.pass(60_000)
   assert.equal(
@@ -105,10 +113,12 @@ test('after a failed trial, the group continues with its version, and tries agai
 
 test('a new view during the trial does not repeat it', () => {
   const ensemble = almostUpgraded()
+
   upgradeLast(ensemble)
   ensemble.deliverUntil(({ type }) => type === 'tried')
   ensemble.view(all)
   ensemble.pass(60_000)
+
   assert.equal(
     [versions(ensemble), trials(ensemble)],
     [
@@ -128,19 +138,23 @@ test('new views repeat a failed trial only after ten times its duration', () => 
   ensemble.now += 1000
   Object.assign(ensemble.actor(1), { hung: false, hangsInTrial: false })
   ensemble.input(1, { type: 'trial', index: ensemble.actor(1).machine.index, version: 1, hasFailed: true })
+
   for (const count of [1, 2]) {
     ensemble.pass(6000)
     ensemble.view(all)
     ensemble.deliver()
+
     assert.equal(trials(ensemble), [count, count, count])
   }
 })
 
 test('a trial that fails on one node prevents the switch', () => {
   const ensemble = almostUpgraded()
+
   upgradeLast(ensemble)
   ensemble.actor(3).machine.words.push(unmigratable)
   ensemble.pass(60_000)
+
   assert.equal(
     [versions(ensemble), trials(ensemble)],
     [
@@ -153,20 +167,24 @@ test('a trial that fails on one node prevents the switch', () => {
 for (const hung of all) {
   test(`the group switches if node ${hung} hangs in its trial`, () => {
     const ensemble = almostUpgraded()
+
     upgradeLast(ensemble)
     ensemble.actor(hung).hangsInTrial = true
     const other = hung === 2 ? 3 : 2
     ensemble.submit(other, 'word')
     ensemble.pass(2000)
+
     assert.equal([ensemble.words(other), ensemble.actor(other).machine.versions.machine], ['word', 2])
   })
 }
 
 test('no round begins while a majority is still in its trial', () => {
   const ensemble = almostUpgraded()
+
   upgradeLast(ensemble)
   for (const id of [2, 3]) ensemble.actor(id).hangsInTrial = true
   ensemble.pass(600_000)
+
   assert.equal(trials(ensemble), [1, 1, 1])
   assert.is(count(ensemble.takeTranscript(), '1: prepare'), 1)
 })
@@ -179,10 +197,12 @@ function submit(ensemble: Ensemble, word: string): void {
 for (const fault of ['hold-ignored', 'rounds-while-held'] as const) {
   testRule(test, 'a held group commits without further rounds', fault, (protocol) => {
     const ensemble = almostUpgraded(protocol)
+
     submit(ensemble, 'hold')
     upgradeLast(ensemble)
     ensemble.deliver(1000)
     assert.is(installs(ensemble).length, 1)
+
     submit(ensemble, 'new')
     assert.equal([versions(ensemble), installs(ensemble), ensemble.words(3)], [[1, 1, 1], [], 'hold new'])
   })
@@ -190,6 +210,7 @@ for (const fault of ['hold-ignored', 'rounds-while-held'] as const) {
 
 test('a held group accepts an old build, and switches at the release', () => {
   const ensemble = almostUpgraded()
+
   submit(ensemble, 'hold')
   upgradeLast(ensemble)
   submit(ensemble, 'new')
@@ -200,6 +221,7 @@ test('a held group accepts an old build, and switches at the release', () => {
     [versions(ensemble), trials(ensemble), ensemble.words(3)],
     [[1, 1, 1], [0, 0, 0], 'hold new old'],
   )
+
   upgradeLast(ensemble)
   ensemble.pass(60_000)
   submit(ensemble, 'release')
@@ -212,10 +234,12 @@ testRule(
   'held-state-tried',
   (protocol) => {
     const ensemble = almostUpgraded(protocol)
+
     ensemble.submit(2, 'hold')
     ensemble.deliverUntil(({ type }) => type === 'ack')
     upgradeLast(ensemble)
     submit(ensemble, 'word')
+
     assert.equal([versions(ensemble), ensemble.words(3)], [[1, 1, 1], 'hold word'])
   },
 )
@@ -223,13 +247,16 @@ testRule(
 test("a hold also keeps the protocol's version", () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
   const protocols = () => ofEach(ensemble, ({ machine }) => machine.versions.protocol)
+
   submit(ensemble, 'hold')
   for (const id of all) {
     ensemble.start(id, { protocolVersions: { lowest: 1, highest: 2 } }, ensemble.crash(id))
   }
+
   ensemble.view(all)
   submit(ensemble, 'word')
   assert.equal(protocols(), [1, 1, 1])
+
   submit(ensemble, 'release')
   assert.equal(protocols(), [2, 2, 2])
 })
@@ -240,12 +267,14 @@ const addsRefund = { added: [refund], removed: [] }
 for (const changed of [1, 3]) {
   testRule(test, `node ${changed} is left out if it has other names`, 'other-names-counted', (protocol) => {
     const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
+
     ensemble.start(changed, runs(1, 1, [refund]), ensemble.crash(changed))
     ensemble.view(all)
     ensemble.submit(changed, 'refund')
     ensemble.submit(2, 'buy')
     ensemble.pass(60_000)
     assert.is(ensemble.words(2), 'buy')
+
     const needed = { protocol: 1, machine: 1 }
     const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
     assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
@@ -254,9 +283,11 @@ for (const changed of [1, 3]) {
 
 test('a group does not begin with different names, and the report blames the minority', () => {
   const ensemble = new Ensemble({ voters: all })
+
   for (const id of all) ensemble.start(id, runs(1, 1, id === 1 ? [refund] : []))
   ensemble.view(all)
   ensemble.deliver()
+
   const { group, obstacle } = ensemble.actor(1).state
   const needed = { protocol: 1, machine: 1 }
   assert.equal([group, obstacle], [null, { reason: 'version', needed, nodeids: [1], names: addsRefund }])
@@ -264,9 +295,11 @@ test('a group does not begin with different names, and the report blames the min
 
 test('the group keeps its version while the programs have different names for the next one', () => {
   const ensemble = almostUpgraded()
+
   upgradeLast(ensemble, [refund])
   ensemble.submit(3, 'word')
   ensemble.pass(60_000)
+
   assert.equal([versions(ensemble), trials(ensemble), ensemble.words(1)], [[1, 1, 1], [0, 0, 0], 'word'])
   assert.equal(
     ensemble.actor(1).notices.filter(({ notice }) => notice === 'upgrade-blocked'),

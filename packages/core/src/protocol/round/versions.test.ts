@@ -29,17 +29,22 @@ test('a new group agrees on the highest version that all members can run', () =>
 
 test('a group without a common version does not begin, and reports which members are too old', () => {
   const ensemble = group([1, 1], [2, 3], [2, 3])
+
   assert.is(ensemble.actor(1).state.group, null)
+
   const needed = { protocol: 1, machine: 2 }
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'version', needed, nodeids: [1] })
 })
 
 test('the agreed version is raised only if every voter participates', () => {
   const ensemble = group([1, 1], [1, 2], [1, 2])
+
   assert.is(agreed(ensemble, 3), 1)
+
   ensemble.view([2, 3], [1])
   ensemble.deliver()
   assert.is(agreed(ensemble, 3), 1)
+
   const disk = ensemble.crash(1)
   ensemble.start(1, runs(1, 2), disk)
   ensemble.view([1, 2, 3])
@@ -49,7 +54,9 @@ test('the agreed version is raised only if every voter participates', () => {
 
 test('a learner with an old program prevents a higher version only while it is in the view', () => {
   const ensemble = group([1, 2], [1, 2], [1, 2], [1, 1])
+
   assert.is(agreed(ensemble, 3), 1)
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   assert.is(agreed(ensemble, 3), 2)
@@ -57,9 +64,11 @@ test('a learner with an old program prevents a higher version only while it is i
 
 test('if too few members can run the agreed version, no epoch begins, and those that cannot are reported', () => {
   const ensemble = group([1, 2], [1, 2], [1, 2])
+
   for (const id of [2, 3]) ensemble.start(id, runs(1, 1), ensemble.crash(id))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   const { active, obstacle } = ensemble.actor(1).state
   assert.not(active)
   assert.equal(obstacle, { reason: 'version', needed: { protocol: 1, machine: 2 }, nodeids: [2, 3] })
@@ -68,18 +77,21 @@ test('if too few members can run the agreed version, no epoch begins, and those 
 for (const tooOld of [1, 3, 4]) {
   test(`node ${tooOld} does not count towards the quorum and starts no rounds if it cannot run the agreed version`, () => {
     const ensemble = group([1, 2], [1, 2], [1, 2])
+
     if (tooOld < 4) ensemble.crash(tooOld)
     ensemble.start(tooOld, runs(1, 1))
     ensemble.view([1, 2, 3, 4].filter((id) => ensemble.actors.has(id)))
     ensemble.pass(60_000)
     const { state, notices } = ensemble.actor(tooOld)
     assert.not(state.active)
+
     const needed = { protocol: 1, machine: 2 }
     const obstacle = { reason: 'version', needed, nodeids: [tooOld] }
     assert.ok(
       notices.some((notice) => JSON.stringify(notice) === JSON.stringify({ notice: 'obstacle', obstacle })),
     )
     for (const id of [1, 2, 3].filter((each) => each !== tooOld)) assert.ok(ensemble.actor(id).state.active)
+
     const said = ensemble.takeTranscript()
     assert.is(said.filter((line) => line.includes('prepare')).length, 1)
     assert.is(said.filter((line) => line.includes('refuse')).length, 0)
@@ -88,10 +100,12 @@ for (const tooOld of [1, 3, 4]) {
 
 test('a member that cannot run the agreed version starts no rounds in a view without a quorum', () => {
   const ensemble = group([1, 2], [1, 2], [1, 2])
+
   for (const id of [1, 3]) ensemble.crash(id)
   ensemble.start(1, runs(1, 1))
   ensemble.view([1, 2])
   ensemble.pass(60_000)
+
   const said = ensemble.takeTranscript()
   assert.ok(said.includes('1! version'))
   assert.ok(said.filter((line) => line.startsWith('1: prepare')).length <= 1)
@@ -99,17 +113,20 @@ test('a member that cannot run the agreed version starts no rounds in a view wit
 
 test('a late PROMISE of a member that cannot run the agreed version starts no round', () => {
   const ensemble = group([1, 2], [1, 2], [1, 2])
+
   ensemble.start(4, runs(1, 1)).slow = true
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(100)
   ensemble.sync(4)
   ensemble.pass(10_000)
+
   assert.is(ensemble.takeTranscript().filter((line) => line.includes('prepare')).length, 1)
 })
 
 test('a VIEW entry raises the version of a joiner that has just received a snapshot with the old version', () => {
   const limits = { retainedEntriesMax: 1, chunkBytesMax: 60, chunksInFlightMax: 1 }
   const ensemble = new Ensemble({ voters: [1, 2, 3], limits })
+
   for (const id of [1, 2, 3]) ensemble.start(id, runs(1, id === 1 ? 1 : 2))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -117,11 +134,13 @@ test('a VIEW entry raises the version of a joiner that has just received a snaps
   ensemble.deliver()
   ensemble.submit(2, 'word')
   ensemble.deliver()
+
   // This view ends when node 3 has received the whole snapshot, which has version 1.
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'snapshot')
   while (ensemble.actor(3).state.commit < 3) ensemble.deliver(1)
   assert.is(agreed(ensemble, 3), 1)
+
   ensemble.start(1, runs(1, 2), ensemble.crash(1))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -141,13 +160,16 @@ test('a new epoch takes the versions agreed at its base, not those at the end of
     agreed: { protocol: 1, machine: 2 },
     agreedAtCommit: { protocol: 1, machine: 1 },
   } as unknown as PromiseMessage
+
   const responses = [{ from: self, promise, atMs: 0 }]
+
   assert.is(agreedAt({ index: 1, chain: log.lastChain }, responses).machine, 1)
   assert.is(agreedAt({ index: 2, chain: 4711 as Chain }, responses).machine, 2)
 })
 
 test('a joiner that cannot run the committed entries is reported if nothing can be committed without it', () => {
   const ensemble = new Ensemble({ voters: [1, 2] })
+
   ensemble.start(1, runs(1, 2))
   ensemble.start(2, runs(1, 1))
   ensemble.view([1, 2])
@@ -157,31 +179,38 @@ test('a joiner that cannot run the committed entries is reported if nothing can 
   ensemble.lose = (_, from, { type }) => from === 2 && type === 'ack'
   ensemble.view([1, 2])
   ensemble.deliver()
+
   // The entry that raises the version is not committed, because it lacks an ack of node 2.
   ensemble.crash(2)
   ensemble.lose = () => false
   ensemble.start(2, runs(2, 3))
   ensemble.view([1, 2])
   ensemble.pass(1000)
+
   const needed = { protocol: 1, machine: 1 }
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'version', needed, nodeids: [2] })
 })
 
 test('a replica that was wrongly left out can ask for rounds again once it accepts an INSTALL', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'promise')
   const real = ensemble.actor(2).state.promise
   assert.ok(real)
+
   const { ballot } = real
   const { role, storeId, group, voters, epoch, commit } = ensemble.actor(2).state
+
   // A false PROMISE, as another process of node 2 could send it.
   const made = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
   const agreed = { protocol: 1, machine: 9, names: [] }
   ensemble.inject(3, 2, { type: 'promise', ballot, ...made, agreed } as unknown as PromiseMessage)
   assert.is(ensemble.actor(3).state.uncounted, 'left-out')
+
   ensemble.deliver()
   assert.ok(ensemble.actor(3).state.active)
+
   ensemble.lose = (to, _, { type }) => to === 3 && type === 'propose'
   ensemble.submit(1, 'word')
   ensemble.deliver(1)

@@ -9,10 +9,13 @@ export const voters: VoterSet = { nodeids: [1, 2], policy: 'votequorum' }
 /** Two voters that have committed the word `both`. */
 export function pair(protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.started({ voters, protocol }, 1, 2)
+
   meet(ensemble, [1, 2])
   ensemble.submit(1, 'both')
   ensemble.deliver()
+
   assert.is(ensemble.words(2), 'both')
+
   ensemble.takeTranscript()
   return ensemble
 }

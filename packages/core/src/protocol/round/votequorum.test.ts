@@ -26,32 +26,42 @@ function maintainNode2(ensemble: Ensemble): void {
   ensemble.deliver()
   restart(ensemble, 2)
   meet(ensemble, [1], [2])
+
   assert.ok(commits(ensemble, 1, 'alone'))
 }
 
 test('both voters restart in turn, and a later partition has no writer', () => {
   const ensemble = pair()
+
   for (const id of [2, 1]) {
     leave(ensemble, id)
+
     assert.is(handOver(ensemble, id), 'pending')
+
     ensemble.deliver()
     assert.is(handOver(ensemble, id), 'done')
+
     restart(ensemble, id)
     meet(ensemble, [1], [2])
     assert.ok(commits(ensemble, 3 - id, `without-${id}`))
+
     meet(ensemble, [1, 2])
   }
+
   assert.is(ensemble.words(1), 'both without-2 without-1')
+
   meet(ensemble, [1], [2])
   assert.not(isPrimary(ensemble, 1) || isPrimary(ensemble, 2))
 })
 
 test('the voter that has taken over can restart alone, and the other one cannot', () => {
   const ensemble = pair()
+
   maintainNode2(ensemble)
   restart(ensemble, 1)
   meet(ensemble, [1], [2])
   fence(ensemble, 2, 1)
+
   assert.ok(commits(ensemble, 1, 'restarted'))
   assert.equal(ensemble.actor(2).state.obstacle, {
     reason: 'no-quorum',
@@ -62,11 +72,13 @@ test('the voter that has taken over can restart alone, and the other one cannot'
 
 test('a voter that has handed over does not vote again in a later round', () => {
   const ensemble = pair()
+
   leave(ensemble, 2)
   ensemble.deliver()
   restart(ensemble, 1)
   meet(ensemble, [1, 2])
   meet(ensemble, [1])
+
   assert.ok(commits(ensemble, 1, 'alone'))
 })
 
@@ -77,16 +89,20 @@ test('two voters that stop concurrently both finish, whenever the second one sta
   for (const first of [1, 2]) {
     for (const count of steps) {
       const ensemble = pair()
+
       leave(ensemble, first)
       ensemble.deliver(count)
       leave(ensemble, 3 - first)
       ensemble.deliver()
       assert.equal([handOver(ensemble, 1), handOver(ensemble, 2)], ['done', 'done'])
+
       meet(ensemble, [first])
       assert.is(handOver(ensemble, first), 'done')
+
       for (const id of [1, 2]) restart(ensemble, id)
       meet(ensemble, [1], [2])
       assert.not(isPrimary(ensemble, 1) && isPrimary(ensemble, 2))
+
       meet(ensemble, [1, 2])
       assert.ok(commits(ensemble, 1, 'again'))
     }
@@ -96,12 +112,14 @@ test('two voters that stop concurrently both finish, whenever the second one sta
 test('if the leaving voter crashes in any step, the other one needs at most a fencing report', () => {
   for (const count of steps) {
     const ensemble = pair()
+
     leave(ensemble, 2)
     ensemble.deliver(count)
     const isDone = handOver(ensemble, 2) === 'done'
     restart(ensemble, 2)
     meet(ensemble, [1], [2])
     if (!isDone) fence(ensemble, 1, 2)
+
     assert.ok(commits(ensemble, 1, 'alone'), `after ${count} messages`)
     assert.not(isPrimary(ensemble, 2))
   }
@@ -110,11 +128,13 @@ test('if the leaving voter crashes in any step, the other one needs at most a fe
 test('if the other voter crashes in any step, the hand-over ends when it is back', () => {
   for (const count of steps) {
     const ensemble = pair()
+
     leave(ensemble, 2)
     ensemble.deliver(count)
     restart(ensemble, 1)
     meet(ensemble, [1, 2])
     assert.is(handOver(ensemble, 2), 'done')
+
     meet(ensemble, [1])
     assert.ok(commits(ensemble, 1, 'alone'), `after ${count} messages`)
   }
@@ -122,17 +142,21 @@ test('if the other voter crashes in any step, the hand-over ends when it is back
 
 test('a voter that is cut off cannot hand over', () => {
   const ensemble = pair()
+
   meet(ensemble, [1], [2])
   leave(ensemble, 2)
+
   assert.is(handOver(ensemble, 2), 'cut-off')
 })
 
 testRule(test, 'a leaving voter never continues alone', 'alone-after-leaving', (protocol) => {
   const ensemble = pair(protocol)
+
   ensemble.lose = (to, _, { type }) => to === 2 && type === 'install'
   leave(ensemble, 2)
   ensemble.deliver()
   assert.ok(commits(ensemble, 1, 'alone'))
+
   ensemble.lose = () => false
   meet(ensemble, [2])
   fence(ensemble, 2, 1)
@@ -141,7 +165,9 @@ testRule(test, 'a leaving voter never continues alone', 'alone-after-leaving', (
 
 testRule(test, 'a voter hands over only a committed epoch', 'hand-over-without-witness', (protocol) => {
   const ensemble = pair(protocol)
+
   maintainNode2(ensemble)
+
   // Node 1 adopts no epoch in which node 2 votes, so its disk still lets it continue alone.
   ensemble.lose = (to, _, message) =>
     to === 1 && message.type === 'install' && message.participants[1]?.role === 'voter'
@@ -150,41 +176,49 @@ testRule(test, 'a voter hands over only a committed epoch', 'hand-over-without-w
   meet(ensemble, [1, 2])
   restart(ensemble, 1)
   meet(ensemble, [1], [2])
+
   assert.equal([isPrimary(ensemble, 1), isPrimary(ensemble, 2)], [true, false])
 })
 
 testRule(test, 'the group commits while a voter catches up', 'votes-before-catching-up', (protocol) => {
   const ensemble = pair(protocol)
+
   maintainNode2(ensemble)
   ensemble.lose = (to, _, { type }) => to === 2 && type === 'entries'
   meet(ensemble, [1, 2])
   assert.ok(commits(ensemble, 1, 'meanwhile'))
+
   meet(ensemble, [1])
   assert.ok(commits(ensemble, 1, 'afterwards'))
 })
 
 testRule(test, 'a voter that is still a standby does not continue alone', 'alone-as-standby', (protocol) => {
   const ensemble = pair(protocol)
+
   maintainNode2(ensemble)
   ensemble.lose = (_, from, { type }) => from === 2 && type === 'ack'
   meet(ensemble, [1, 2])
   meet(ensemble, [1], [2])
   assert.ok(commits(ensemble, 1, 'unseen'))
+
   fence(ensemble, 2, 1)
   assert.not(isPrimary(ensemble, 2))
 })
 
 test('the only voter hands over to one that is still catching up', () => {
   const ensemble = pair()
+
   maintainNode2(ensemble)
   ensemble.lose = (to, _, { type }) => to === 2 && type === 'entries'
   meet(ensemble, [1, 2])
   leave(ensemble, 1)
   ensemble.deliver()
   assert.is(handOver(ensemble, 1), 'pending')
+
   ensemble.lose = () => false
   ensemble.pass(5000)
   assert.is(handOver(ensemble, 1), 'done')
+
   meet(ensemble, [2])
   assert.ok(commits(ensemble, 2, 'later'))
   assert.is(ensemble.words(2), 'both alone later')
@@ -192,15 +226,18 @@ test('the only voter hands over to one that is still catching up', () => {
 
 test('the only voter waits for one whose first PROMISE is late', () => {
   const ensemble = pair()
+
   maintainNode2(ensemble)
   ensemble.actor(2).slow = true
   meet(ensemble, [1, 2])
   leave(ensemble, 1)
   assert.is(handOver(ensemble, 1), 'pending')
+
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   ensemble.pass(5000)
   assert.is(handOver(ensemble, 1), 'done')
+
   meet(ensemble, [2])
   assert.ok(commits(ensemble, 2, 'later'))
 })
@@ -208,6 +245,7 @@ test('the only voter waits for one whose first PROMISE is late', () => {
 test('a voter whose PROMISEs are always late votes again', () => {
   for (const delayMs of [80, 450, 700]) {
     const ensemble = pair()
+
     maintainNode2(ensemble)
     const { state } = ensemble.actor(2)
     ensemble.view([1, 2])
@@ -215,12 +253,14 @@ test('a voter whose PROMISEs are always late votes again', () => {
     ensemble.passSlowly(30_000, (message) =>
       message.type === 'promise' && message.storeId === state.storeId ? delayMs : 0,
     )
+
     assert.not(awaitsVote(state), `${delayMs} ms`)
   }
 })
 
 test('fencing helps if the disk of a voter with reserved ballots hangs', () => {
   const ensemble = pair()
+
   maintainNode2(ensemble)
   const second = ensemble.actor(2)
   second.slow = true
@@ -229,6 +269,7 @@ test('fencing helps if the disk of a voter with reserved ballots hangs', () => {
   ensemble.sync(2)
   ensemble.pass(60_000)
   assert.ok(second.state.reservedOnDisk.number > second.state.promised.number)
+
   second.slow = true
   meet(ensemble, [1, 2])
   meet(ensemble, [1])
@@ -238,17 +279,21 @@ test('fencing helps if the disk of a voter with reserved ballots hangs', () => {
 
 test('the clock of a voter that returns counts for the time of day', () => {
   const ensemble = pair()
+
   maintainNode2(ensemble)
   ensemble.start(1, { wallOffsetMs: 30 * 86_400_000 }, ensemble.crash(1))
   meet(ensemble, [1, 2])
+
   assert.ok(commits(ensemble, 2, 'later'))
   assert.ok(ensemble.actor(2).state.timeOfDay.offsetMs < 60_000)
 })
 
 test('with policy majority, a leaving voter remains a voter', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+
   leave(ensemble, 3)
   assert.is(handOver(ensemble, 3), 'done')
+
   meet(ensemble, [1, 3])
   assert.ok(commits(ensemble, 1, 'word'))
 })

@@ -12,8 +12,11 @@ test(
   'concurrent updates at all replicas lose nothing, and the history does not show them',
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll(() => ({ history: {} }))
+
     const updates = [...replicas, ...replicas].map(({ metadata }) => metadata.update('secret', increment))
+
     assert.equal((await Promise.all(updates)).toSorted(), [1, 2, 3, 4, 5, 6])
+
     for (const replica of replicas) {
       await replica.barrier()
       assert.equal([...replica.metadata.records], [['secret', 6]])
@@ -27,6 +30,7 @@ test(
   onCluster(async (cluster) => {
     const limits = { retainedEntriesMax: 1 }
     const [first, , third] = await cluster.openAll(() => ({ limits }))
+
     await third?.close()
     await first?.metadata.update('owner', () => ({ name: 'ann' }))
     for (let count = 0; count < 20; count++) await first?.submit.add(1)
@@ -34,6 +38,7 @@ test(
     const reported: unknown[] = []
     blank.on('metadata', () => reported.push(blank.metadata.records.get('owner')))
     assert.is.not((await blank.once('current')).snapshot, null)
+
     await waitUntil(() => reported.length > 0, 'the event')
     assert.equal(reported.at(-1), { name: 'ann' })
   }),
@@ -45,12 +50,15 @@ test(
     const disk = new MemoryDisk()
     const storage = disk.open()
     const replicas = await cluster.openAll((nodeid) => (nodeid === 1 ? { storage } : {}))
+
     await replicas[0]?.metadata.update('owner', () => 'ann')
     await replicas[0]?.barrier()
+
     // This completes the pending writes. The replica cannot write when it closes.
     await storage.close()
     disk.crash()
     await cluster.close()
+
     assert.is((await cluster.open(1, { storage: disk.open() })).metadata.records.get('owner'), 'ann')
   }),
 )
@@ -59,9 +67,11 @@ test(
   'records beyond the limit are refused, and a deletion makes room',
   onOneNode(async (cluster) => {
     const { metadata } = await cluster.open(1)
+
     const fill = (key: string) => failureOf(metadata.update(key, () => 'x'.repeat(500_000)))
     for (const key of 'abcdefgh') assert.is(await fill(key), 'fulfilled')
     assert.is(await fill('i'), 'MetadataFull unapplied')
+
     await metadata.update('a', () => undefined)
     assert.is(await fill('i'), 'fulfilled')
     assert.equal([...metadata.records.keys()], [...'bcdefghi'])

@@ -36,8 +36,10 @@ test(
   'a command that was not sent before its deadline is never applied',
   onCluster(async (cluster) => {
     const [replica] = await withoutQuorum(cluster)
+
     assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'DeadlineExceeded unapplied')
     assert.is(replica.status.pending.commands, 0)
+
     cluster.network.heal()
     assert.is(await replica.submit.add(2), 2)
   }),
@@ -47,8 +49,10 @@ test(
   'a command that was sent may still be applied after its deadline',
   onCluster(async (cluster) => {
     const [replica] = await withHungOthers(cluster)
+
     assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'DeadlineExceeded unknown')
     assert.is(replica.status.pending.commands, 1)
+
     cluster.network.release(1)
     assert.is(await replica.submit.add(2), 3)
     assert.is(replica.status.pending.commands, 0)
@@ -61,13 +65,16 @@ test(
     const [replica] = await withoutQuorum(cluster)
     const controller = new AbortController()
     const { signal } = controller
-    const [command, ready] = [replica.with({ signal }).submit.add(1), replica.ready({ signal })]
+    const command = replica.with({ signal }).submit.add(1)
+    const ready = replica.ready({ signal })
+
     controller.abort(new Error('the user left'))
     const error = await command.catch((thrown: unknown) => thrown)
     assert.match(String(error), /The signal fired before the command was sent/)
     assert.match(String((error as Error).cause), /the user left/)
     assert.is(await failureOf(ready), 'Aborted')
     assert.is(await failureOf(replica.with({ signal }).submit.add(1)), 'Aborted unapplied')
+
     cluster.network.heal()
     assert.is(await replica.submit.add(2), 2)
   }),
@@ -79,8 +86,10 @@ test(
     const [replica] = await withHungOthers(cluster)
     const controller = new AbortController()
     const command = replica.with({ signal: controller.signal }).submit.add(1)
+
     await sleep(20)
     controller.abort()
+
     assert.is(await failureOf(command), 'Aborted unknown')
   }),
 )
@@ -89,7 +98,9 @@ test(
   'reads can have deadlines and signals',
   onCluster(async (cluster) => {
     const [replica] = await withHungOthers(cluster)
+
     assert.is(await failureOf(replica.read((state) => state.value, { deadlineMs: 20 })), 'DeadlineExceeded')
+
     const controller = new AbortController()
     const read = replica.with({ signal: controller.signal }).read((state) => state.value)
     controller.abort()
@@ -109,6 +120,7 @@ test(
   'an invalid deadline or signal is refused before anything is sent',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
+
     const wrong = [
       { deadlineMs: -1 },
       { deadlineMs: '5' },
@@ -118,6 +130,7 @@ test(
       null,
       5,
     ]
+
     for (const call of wrong) {
       assert.throws(() => replica.with(call as never), isBadOption)
       assert.is(await failureOf(replica.read(() => 1, call as never)), 'BadOption unapplied')
@@ -133,11 +146,13 @@ test(
     const [replica] = (await cluster.openAll()) as Three
     const warnings: Error[] = []
     const note = (warning: Error) => warnings.push(warning)
+
     process.on('warning', note)
     const { signal } = new AbortController()
     await Promise.all(Array.from({ length: 50 }, () => replica.with({ signal }).submit.add(1)))
     await sleep(5)
     process.off('warning', note)
+
     assert.equal(warnings, [])
   }),
 )
@@ -147,6 +162,7 @@ test(
   onCluster(async (cluster) => {
     const [replica] = await withoutQuorum(cluster, { limits: { openCommandsMax: 10 } })
     const responses = Array.from({ length: 25 }, () => replica.submit.add(1))
+
     const given = failureOf(replica.with({ deadlineMs: 20 }).submit.add(1000))
     assert.equal(
       { ...replica.status.pending },
@@ -154,6 +170,7 @@ test(
     )
     assert.is(await given, 'DeadlineExceeded unapplied')
     assert.is(replica.status.pending.waiting, 15)
+
     cluster.network.heal()
     assert.equal(
       await Promise.all(responses),
@@ -169,9 +186,11 @@ test(
     const overload = { overload: 'reject', limits: { openCommandsMax: 3 } }
     const [replica] = await withoutQuorum(cluster, overload)
     const responses = [1, 2, 3].map((by) => replica.with(by === 1 ? { deadlineMs: 50 } : {}).submit.add(by))
+
     const first = failureOf(responses[0] as Promise<number>)
     assert.is(await failureOf(replica.submit.add(4)), 'Overloaded unapplied')
     assert.is(await first, 'DeadlineExceeded unapplied')
+
     const fourth = replica.submit.add(4)
     cluster.network.heal()
     assert.equal(await Promise.all([...responses.slice(1), fourth]), [2, 5, 9])
@@ -183,8 +202,10 @@ test(
   onCluster(async (cluster) => {
     const overload = { overload: 'reject', limits: { openBytesMax: 1000 } }
     const [replica] = await withoutQuorum(cluster, overload)
+
     const large = replica.submit.register('x'.repeat(5000))
     assert.is(await failureOf(replica.submit.add(1)), 'Overloaded unapplied')
+
     cluster.network.heal()
     assert.equal(await large, { place: 1 })
     assert.is(await replica.submit.add(1), 1)
@@ -195,6 +216,7 @@ test(
   'openCommandsMax also limits reads, including those that were given up',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 5 } }))) as Three
+
     cluster.network.withhold(1, [2, 3])
     const read = () => replica.read((state) => state.value, { deadlineMs: 20 })
     assert.equal(await Promise.all(Array.from({ length: 6 }, () => failureOf(read()))), [
@@ -202,6 +224,7 @@ test(
       'Overloaded',
     ])
     assert.is(await failureOf(read()), 'Overloaded')
+
     cluster.network.release(1)
     await replica.submit.add(1)
     assert.is(await replica.read((state) => state.value), 1)
@@ -211,12 +234,15 @@ test(
 test('a command that does not fit into one message is refused', async () => {
   const network = new MemoryNetwork({ nodes: [1], messageBytesMax: 10_000 })
   const transport = network.node(1)
+
   const replica = await openReplica({ machine: counter, group: 'small', transport, voters: [1] })
   assert.is(await failureOf(replica.submit.register('x'.repeat(9500))), 'BadOption unapplied')
+
   // Together, these commands do not fit either. They are sent in several messages.
   const names = Array.from({ length: 40 }, (_, i) => `${i}`.repeat(400))
   await Promise.all(names.map((name) => replica.submit.register(name)))
   assert.equal(replica.state.names, names)
+
   await replica.close()
 })
 
@@ -224,17 +250,20 @@ test(
   '`close` answers every open call, and says which commands may still be applied',
   onCluster(async (cluster) => {
     const [replica, second] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 3 } }))) as Three
+
     cluster.network.withhold(1, [2, 3])
     const sent = [1, 2].map((by) => failureOf(replica.submit.add(by)))
     await sleep(20)
     const unsent = [3, 4].map((by) => failureOf(replica.submit.add(by)))
     const read = failureOf(replica.read((state) => state.value))
     await replica.close()
+
     assert.equal(await Promise.all(sent), ['Closed unknown', 'Closed unknown'])
     assert.equal(await Promise.all(unsent), ['Closed unapplied', 'Closed unapplied'])
     assert.is(await read, 'Closed')
     assert.is(await failureOf(replica.submit.add(5)), 'Closed unapplied')
     assert.is(await failureOf(replica.ready()), 'Closed')
+
     // The commands that were sent have reached the others.
     await waitUntil(() => second.state.value === 3, 'the commands that were sent')
   }),
@@ -266,6 +295,7 @@ function alone(openCommandsMax: number, openBytesMax: number) {
       sent.push(String(command.name))
     },
   })
+
   const submit = (name: string, bytes: number, signal?: AbortSignal) =>
     submissions
       .submit(
@@ -275,17 +305,21 @@ function alone(openCommandsMax: number, openBytesMax: number) {
         },
       )
       .catch(() => {})
+
   const respond = (number: number) => submissions.complete([{ type: 'result', number, result: null }], [])
   return { sent, submissions, submit, respond }
 }
 
 test('waiting commands are admitted in order when others are answered', () => {
   const { sent, submissions, submit, respond } = alone(2, 1000)
+
   for (const name of ['a', 'b', 'c', 'd']) void submit(name, 10)
   assert.equal(sent, ['a', 'b'])
+
   submissions.markSent(1, [1, 2])
   respond(1)
   assert.equal(sent, ['a', 'b', 'c'])
+
   respond(2)
   assert.equal(sent, ['a', 'b', 'c', 'd'])
 })
@@ -293,10 +327,12 @@ test('waiting commands are admitted in order when others are answered', () => {
 test('a small command does not overtake a large one that waits', () => {
   const { sent, submissions, submit } = alone(10, 1000)
   const { signal, abort } = aborting()
+
   void submit('first', 600)
   void submit('large', 600, signal)
   void submit('small', 1)
   assert.equal(sent, ['first'])
+
   abort()
   assert.equal(sent, ['first', 'small'])
   assert.equal([submissions.pending.commands, submissions.pending.waiting], [2, 0])
@@ -304,9 +340,11 @@ test('a small command does not overtake a large one that waits', () => {
 
 test('a command above openBytesMax is admitted when no other is open', () => {
   const { sent, submissions, submit, respond } = alone(10, 100)
+
   void submit('large', 500)
   void submit('small', 1)
   assert.equal(sent, ['large'])
+
   submissions.markSent(1, [1])
   respond(1)
   assert.equal(sent, ['large', 'small'])
@@ -316,19 +354,23 @@ test('a command above openBytesMax is admitted when no other is open', () => {
 test('onAbort calls each listener once, except those that were removed', () => {
   const { signal, abort } = aborting()
   const heard: string[] = []
+
   onAbort(signal, () => heard.push('first'))
   const end = onAbort(signal, () => heard.push('ended'))
   onAbort(signal, () => heard.push('last'))
   end()
   abort()
   abort()
+
   assert.equal(heard, ['first', 'last'])
 })
 
 test('onAbort adds only one listener to a signal, and removes it when the last call ends', () => {
   const { signal } = aborting()
+
   const ends = Array.from({ length: 50 }, () => onAbort(signal, () => {}))
   assert.is(getEventListeners(signal, 'abort').length, 1)
+
   for (const end of ends) end()
   assert.is(getEventListeners(signal, 'abort').length, 0)
 })
@@ -337,10 +379,12 @@ test('removing a listener twice does not affect other listeners', () => {
   const { signal, abort } = aborting()
   const heard: string[] = []
   const end = onAbort(signal, () => heard.push('ended'))
+
   end()
   onAbort(signal, () => heard.push('again'))
   end()
   abort()
+
   assert.equal(heard, ['again'])
 })
 

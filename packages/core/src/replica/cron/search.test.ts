@@ -44,6 +44,7 @@ function search(timers: readonly CronTimer[], isLast: boolean): { submitted: str
     },
     onFailure: ({ key }) => failed.push(key),
   })
+
   member.update()
   member.close()
   return { submitted, failed }
@@ -78,6 +79,7 @@ function secondMember(missing: CronTimer[]) {
     submit: async (_, found: readonly CronTimes[]) => missing.splice(0, found.length),
     onFailure: () => {},
   })
+
   return { member, waits }
 }
 
@@ -86,8 +88,10 @@ const manyTimers = (): CronTimer[] => Array.from({ length: 500 }, (_, place) => 
 test('if the first member does not search, the second waits once, and then searches for all timers', async () => {
   const missing = manyTimers()
   const { member, waits } = secondMember(missing)
+
   member.update()
   is(missing.length, 500)
+
   for (const fire of waits) fire()
   await turn()
   is(missing.length, 0)
@@ -97,10 +101,12 @@ test('if the first member does not search, the second waits once, and then searc
 test('the second member waits as long as the first one makes progress', () => {
   const missing = manyTimers()
   const { member, waits } = secondMember(missing)
+
   member.update()
   const [before] = waits
   member.update()
   equal([...waits], [before])
+
   missing.splice(0, 50)
   member.update()
   is(waits.size, 1)
@@ -118,15 +124,19 @@ test('a restarted replica does not end a timer before it has a quorum, because a
         schedule('a', { cron: '0 2 * * *', timeZone: 'Mars/Olympus' }, 'fire'),
     },
   })
+
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const disk = new MemoryDisk()
   const open = (nodeid: number, storage: Storage) =>
     openReplica({ machine, group: 'test', voters: [1, 2], transport: network.node(nodeid), storage })
   const both = await Promise.all([open(1, disk.open()), open(2, new MemoryDisk().open())])
+
   await both[0].submit.plan()
   await Promise.all(both.map((replica) => replica.close()))
   const alone = await open(1, disk.open())
+
   equal(alone.status.pending.commands, 0)
+
   await alone.close()
 })
 

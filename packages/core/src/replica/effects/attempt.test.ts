@@ -40,20 +40,26 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
 test('a handler that continues after a pause of the process sees at once that it must end', async () => {
   let leftMs = 3000
   let seen = {} as EffectAttempt
+
   const attempt = begin(
     async (_, given) => {
       seen = given
+
       assert.not(given.signal.aborted)
+
       given.signal.throwIfAborted()
       assert.ok(given.lease.expiresAtNs() > process.hrtime.bigint())
+
       // There is still time to end child processes, but not to begin anything.
       leftMs = 2000
       assert.ok(given.signal.aborted)
       assert.ok(given.lease.expiresAtNs() > process.hrtime.bigint())
+
       return 'too late'
     },
     () => leftMs,
   )
+
   assert.equal(await attempt.outcome, { status: 'lost' })
   assert.throws(() => seen.signal.throwIfAborted(), /The lease has expired/)
   assert.is(seen.lease.expiresAtNs(), 0n)
@@ -65,7 +71,9 @@ test('a pause of the process while `expiresAtNs` runs does not extend the lease'
     lookedAtNs = process.hrtime.bigint()
     return 3000
   }
+
   const attempt = begin((_, { lease }) => lease.expiresAtNs() <= lookedAtNs + 3_000_000_000n, leaseLeftMs)
+
   assert.equal(await attempt.outcome, { status: 'done', result: true })
 })
 

@@ -36,9 +36,11 @@ test('ending an offer a second time does not end a later offer', async () => {
   const worker = workerOf(new Effects())
   const work = new Map([['run', { handler: () => {}, rules, concurrency: 1 }]])
   const end = worker.add(work)
+
   await end()
   worker.add(work)
   await end()
+
   ok(worker.isActive)
 })
 
@@ -51,12 +53,14 @@ test('a new lease of a process does not extend an attempt that was lost with the
     seen = attempt
     return new Promise(() => {})
   }
+
   worker.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
   const offer = {
     leaseMs,
     effects: { run: { concurrency: 1, attemptsIfLost: 2 } },
     labels: new Set<string>(),
   }
+
   let token = 0
   const assign = (nowMs: number): void => {
     effects.offer(self as never, offer, nowMs)
@@ -67,17 +71,20 @@ test('a new lease of a process does not extend an attempt that was lost with the
   worker.update()
   await Promise.resolve()
   ok(seen.lease.expiresAtNs() > 0n)
+
   // The state changes, but the worker is not notified yet.
   effects.endLeases(leaseMs)
   assign(leaseMs)
   is(token, 2)
   is(seen.lease.expiresAtNs(), 0n)
   ok(seen.signal.aborted)
+
   worker.close(seen.signal.reason)
 })
 
 test('a lease is renewed even if the renewal becomes due during a check', () => {
   const effects = new Effects()
+
   // Safety margins use up most of this lease. Less than 200 ms are left for work.
   const offer = { leaseMs: 8_000, effects: { run: { concurrency: 1, attemptsIfLost: 1 } } }
   effects.offer(self as never, { ...offer, labels: new Set<string>() }, 0)
@@ -85,7 +92,10 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   effects.assign(0, () => 1)
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
   for (let beginMs = 0; beginMs < 200; beginMs++) {
-    let [nowMs, timers, offers] = [beginMs, 0, 0]
+    let nowMs = beginMs
+    let timers = 0
+    let offers = 0
+
     // The lease of the attempt has a timer of its own, which is set before the worker decides about a
     // renewal.
     const setTimer = () => {
@@ -98,7 +108,9 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
       clock: { ...systemClock, setTimer },
       submit: () => new Promise(() => offers++),
     })
+
     worker.add(work)
+
     ok(offers > 0 || timers > 1, `nothing follows a check at ${beginMs} ms`)
   }
 })
@@ -108,6 +120,7 @@ test('the handler of an effect that is already stopped is not called', async () 
   const worker = workerOf(effects)
   let calls = 0
   const handler = (): void => void calls++
+
   worker.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
   const labels = new Set<string>()
   effects.offer(
@@ -115,13 +128,17 @@ test('the handler of an effect that is already stopped is not called', async () 
     { leaseMs: 15_000, effects: { run: { concurrency: 1, attemptsIfLost: 1 } }, labels },
     0,
   )
+
   effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   effects.assign(0, () => 1)
   effects.stop('a')
+
   // The worker sees the changes of a batch of entries at once.
   worker.update()
   await new Promise(setImmediate)
+
   is(calls, 0)
+
   worker.close(new Error() as never)
 })
 

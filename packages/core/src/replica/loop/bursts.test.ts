@@ -74,6 +74,7 @@ async function open(options: Partial<ReplicaOptions<typeof machine>> = {}, opene
     timeouts,
     ...options,
   })
+
   await replica.ready()
   return replica
 }
@@ -89,13 +90,16 @@ async function responsive<T>(act: () => Promise<T>, look = (): void => {}): Prom
     isDone = true
   })
   let longestMs = 0
+
   for (let lastMs = startMs; !isDone; lastMs = workMs) {
     await turn()
     longestMs = Math.max(longestMs, workMs - lastMs)
     look()
   }
+
   assert.ok(workMs - startMs >= count * 25, 'the work was done')
   assert.ok(longestMs <= 300, `one turn took ${longestMs} ms`)
+
   return acting
 }
 
@@ -104,12 +108,14 @@ test('onApplied gets the time of its own reducer, and nothing for a copy', async
   const costsMs: number[] = []
   const submit = (key: string) =>
     replica.with({ idempotency: { client: 'ann', key }, onApplied: (ms) => costsMs.push(ms) }).submit
+
   await Promise.allSettled([
     submit('a').work(7),
     submit('a').work(7),
     submit('b').reject(3),
     submit('c').work(300),
   ])
+
   assert.equal(costsMs, [7, 3, 300])
 })
 
@@ -134,8 +140,11 @@ for (const [name, start] of Object.entries(bursts)) {
     const look = (): void => {
       const { state, status } = replica
       const pending = [...replica.admin.timers(), ...replica.admin.effects()].length
+
       const view = [state.done, state.rows.size, pending, replica.admin.inspect(0).digest]
+
       assert.equal(view, seen.get(status.applied) ?? view)
+
       seen.set(status.applied, view)
     }
     look()
@@ -168,16 +177,19 @@ async function pause(replica: Costly): Promise<{ readonly results: Promise<numbe
 
 test('a linearizable read waits for the paused entry, and the history has each command once', async () => {
   await using replica = await open({ history: {} })
+
   const { results } = await pause(replica)
   assert.is(replica.state.done, 0)
   assert.is(await replica.read(({ done }) => done), count)
   assert.is((await results).at(-1), count)
+
   const records = [...replica.history.entries()].flatMap((entry) => entry.records)
   assert.is(records.filter(({ name }) => name === 'work').length, count)
 })
 
 test('a pause does not index or hash the pending timers and effects again', async () => {
   await using replica = await open()
+
   await burst(replica)
   replica.admin.inspect(0)
   const spies = [mock.method(HashedMap.prototype, 'put'), mock.method(EntryHash.prototype, 'add')]
@@ -186,6 +198,7 @@ test('a pause does not index or hash the pending timers and effects again', asyn
   const calls = spies.map((spy) => spy.mock.callCount())
   mock.reset()
   await results
+
   assert.ok(Math.max(...calls) < count, `${calls} calls`)
 })
 
@@ -195,10 +208,12 @@ test('a command that is withdrawn during a pause is never applied', async () => 
   const controller = new AbortController()
   const patient = replica.with({ signal: controller.signal })
   const withdrawn = times(() => failureOf(patient.submit.work(0)))
+
   await turn()
   await turn()
   controller.abort()
   assert.equal(new Set(await Promise.all(withdrawn)), new Set(['Aborted unapplied']))
+
   await results
   assert.is(await replica.submit.work(0), count + 1)
 })
@@ -207,8 +222,10 @@ test('a replica that is closed during a pause stops working, and applies the ent
   const disk = new MemoryDisk()
   const replica = await open({ storage: disk.open() })
   const failure = failureOf((await pause(replica)).results)
+
   await replica.close()
   assert.is(await failure, 'Closed unknown')
+
   await using restarted = await open({ storage: disk.open() })
   assert.equal([replica.state.rows.size, restarted.state.rows.size], [0, count])
 })
@@ -218,19 +235,23 @@ test('a group loses nothing if its network splits and heals during a burst', asy
   const network = new MemoryNetwork({ nodes: voters })
   const replicas = await Promise.all(voters.map((id) => open({ transport: network.node(id), voters })))
   const { results } = await pause(replicas[0] as Costly)
+
   network.partition([[1], [2, 3]])
   const more = replicas.map(burst)
   await more[1]
   network.heal()
+
   assert.is(new Set((await Promise.all([results, ...more])).flat()).size, 4 * count)
   for (const replica of replicas) assert.is(await replica.read(({ done }) => done), 4 * count)
   assert.ok(replicas.every(({ status }) => status.divergences === 0))
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
 test('each slow function is reported once by its name, and a burst of fast ones is not', async () => {
   await using replica = await open()
   const reported: unknown[] = []
+
   replica.on('warning', (each) => {
     if (each.notice === 'slow-function') reported.push([each.phase, each.name, each.durationMs])
   })
@@ -239,6 +260,7 @@ test('each slow function is reported once by its name, and a burst of fast ones 
   await Promise.allSettled([submit.work(41_000), submit.reject(2000), submit.stopEffects(3000)])
   await submit.schedule(4000)
   await waitUntil(() => replica.state.done === 3 * count + 1, 'the timers')
+
   assert.equal(reported, [
     ['commands', 'work', 41_000],
     ['commands', 'reject', 2000],

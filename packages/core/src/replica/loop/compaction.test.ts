@@ -17,8 +17,10 @@ for (const [snapshotMib, logMib] of [
   test(`after a snapshot of ${snapshotMib} MiB, the next one is due once the log exceeds ${logMib} MiB`, () => {
     const compaction = new Compaction(1, snapshotMib * mebibyte, 1, 0)
     const isDue = () => compaction.isDue(defaultReplicaLimits, defaultReplicaTimeouts, 0, 1)
+
     compaction.recordApplied(logMib * mebibyte, 1)
     assert.not(isDue())
+
     compaction.recordApplied(1, 1)
     assert.ok(isDue())
   })

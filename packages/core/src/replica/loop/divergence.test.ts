@@ -35,6 +35,7 @@ function skewedCounter() {
       },
     },
   })
+
   return { outside, machine }
 }
 
@@ -64,10 +65,12 @@ async function open(network: MemoryNetwork, nodeid: number, voters = [1, 2, 3]):
     limits: { batchCommandsMax: 1, proposalsInFlightMax: 1 },
     timeouts: { noQuorumMs: 120_000, collectionMs: 10 },
   })
+
   const published: string[] = []
   for (const name of ['diverged', 'quorum', 'current', 'stopped'] as const) {
     replica.on(name, () => published.push(name))
   }
+
   return { replica, outside, disk, published }
 }
 
@@ -75,6 +78,7 @@ function onThree(play: (nodes: Three, network: MemoryNetwork) => Promise<void>) 
   return async (): Promise<void> => {
     const network = new MemoryNetwork({ nodes: [1, 2, 3] })
     const nodes = (await Promise.all([1, 2, 3].map((nodeid) => open(network, nodeid)))) as unknown as Three
+
     try {
       await Promise.all(nodes.map(({ replica }) => replica.ready()))
       for (const { published } of nodes) published.length = 0
@@ -107,18 +111,22 @@ for (const place of [0, 1, 2] as const) {
       const node = nodes[place]
       const { replica, published, disk } = node
       const diverged = replica.once('diverged')
+
       await skewOnce(node, nodes)
       beginEpoch(network)
       const { after, index } = await diverged
       assert.ok(after < index)
       assert.throws(() => replica.state, /given up its state/)
+
       await waitUntil(() => isBack(node), 'the replica is up to date again')
       assert.is(replica.state.value, 10)
+
       const values = [...replica.history.entries()].map(({ state }) => state.value)
       assert.is(values.includes(10) && !values.includes(11), true)
       assert.is(replica.status.divergences, 1)
       assert.equal(published.filter((name) => name === 'diverged').length, 1)
       assert.is(disk.archives.length, 1)
+
       const [other] = nodes.filter((each) => each !== node) as [Node]
       await other.replica.close()
       await waitUntil(() => replica.status.members.length === 2, 'two members are left')
@@ -132,12 +140,14 @@ test(
   onThree(async (nodes, network) => {
     const [node] = nodes
     const { replica } = node
+
     replica.admin.tune({ limits: { batchCommandsMax: 512 } })
     await skewOnce(node, nodes)
     beginEpoch(network)
     await waitUntil(() => isBack(node), 'the replica is up to date again')
     const before = replica.status.applied
     await Promise.all(Array.from({ length: 10 }, () => replica.submit.add(1)))
+
     // With the bounds given at opening, each command would be an entry of its own. Ticks may add entries.
     assert.ok(replica.status.applied - before < 10)
   }),
@@ -149,6 +159,7 @@ function openWithSkewedThird(network: MemoryNetwork): Promise<Skewed[]> {
     [1, 2, 3].map((nodeid) => {
       const { machine, outside } = skewedCounter()
       outside.skew = nodeid === 3 ? 1 : 0
+
       return openReplica({
         machine,
         group: 'test',
@@ -163,12 +174,15 @@ function openWithSkewedThird(network: MemoryNetwork): Promise<Skewed[]> {
 test('a replica that starts over causes a process warning, if nobody listens for the event', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const opened = await openWithSkewedThird(network)
+
   await Promise.all(opened.map((replica) => replica.ready()))
   const warned = once(process, 'warning')
   await opened[0]?.submit.add(10)
   beginEpoch(network)
   const [warning] = await warned
+
   assert.is(warning.code, 'QUORATE_DIVERGED')
+
   await Promise.all(opened.map((replica) => replica.close()))
 })
 
@@ -177,6 +191,7 @@ test('a replica whose machine always computes a wrong state starts over twice, a
   const opened = await openWithSkewedThird(network)
   const [first, , third] = opened as [Replica, Replica, Replica]
   const published: string[] = []
+
   for (const name of ['diverged', 'stopped'] as const) third.on(name, () => published.push(name))
   await Promise.all(opened.map((replica) => replica.ready()))
   await opened[0]?.submit.add(10)
@@ -184,7 +199,9 @@ test('a replica whose machine always computes a wrong state starts over twice, a
   await waitUntil(() => first.status.members.length === 2, 'two members are left')
   network.heal()
   await waitUntil(() => published.includes('stopped'), 'the third replica has stopped')
+
   assert.equal(published, ['diverged', 'diverged', 'diverged', 'stopped'])
+
   await Promise.all(opened.map((replica) => replica.close()))
 })
 
@@ -194,6 +211,7 @@ test(
     const node = nodes[2]
     const heard: unknown[] = []
     const events = node.replica.events()
+
     await skewOnce(node, nodes)
     node.replica.subscribe(
       (state) => state.value,
@@ -209,6 +227,7 @@ test(
     assert.is(await node.replica.read((state) => state.value), 15)
     assert.is(shown, false)
     assert.equal(heard.at(0), [11, 10])
+
     await node.replica.close()
     const emitted: unknown[] = []
     for await (const { event } of events) emitted.push(event)
@@ -221,6 +240,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
   const network = new MemoryNetwork({ nodes: voters })
   const nodes = await Promise.all(voters.map((nodeid) => open(network, nodeid, voters)))
   const [survivor, second, , , last] = nodes as [Node, Node, Node, Node, Node]
+
   try {
     await Promise.all(nodes.map(({ replica }) => replica.ready()))
     network.partition([[1], [2, 3, 4, 5]])
@@ -232,14 +252,17 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
       (value) => values.push(value),
     )
     const events = last.replica.events()
+
     last.replica.on('diverged', () =>
       network.partition([
         [1, 5],
         [2, 3, 4],
       ]),
     )
+
     Object.assign(last.outside, { skew: 1, times: 1 })
     await second.replica.submit.add(1)
+
     // On a slow host, another epoch may begin by itself. Then node 5 has already diverged.
     const hasDiverged = (): boolean => last.replica.status.divergences > 0
     await waitUntil(() => last.replica.state.value === 52 || hasDiverged(), 'node 5 has a wrong state')
@@ -248,6 +271,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
     survivor.replica.admin.force({ missing: [2, 3, 4], voters: [1] })
     await Promise.all([survivor, last].map(({ replica }) => replica.ready()))
     assert.is(await survivor.replica.submit.add(7), 7)
+
     await waitUntil(() => last.replica.state.value === 7, 'node 5 has the new value')
     await last.replica.close()
     const emitted: unknown[] = []
@@ -271,6 +295,7 @@ test(
   'if a replica diverges, commands in flight have an unknown outcome, and other calls are answered later',
   onThree(async (nodes, network) => {
     const { replica } = nodes[2]
+
     await skewOnce(nodes[2], nodes)
     const reads = readUntilDiverged(replica)
     beginEpoch(network)
@@ -284,6 +309,7 @@ test(
     assert.is(unknown + applied, 100)
     assert.ok(unknown >= 1 && unknown <= 2, `${unknown} unknown`)
     assert.is(outcomes.at(-1), 'fulfilled')
+
     const value = await replica.read((state) => state.value)
     assert.ok(value >= 10 + 1000 * applied && value <= 10 + 1000 * 100)
     assert.is((await reads) % 1000, 10)
@@ -296,18 +322,21 @@ test(
   onThree(async (nodes, network) => {
     const { replica, published } = nodes[1]
     const stopped = replica.once('stopped')
+
     for (let round = 1; round <= 3; round++) {
       await skewOnce(nodes[1], nodes)
       beginEpoch(network)
       await waitUntil(() => replica.status.divergences === round, `divergence ${round}`)
       if (round < 3) await waitUntil(() => published.at(-1) === 'current', 'the replica is back')
     }
+
     const { error } = await stopped
     assert.is(error.code, 'Diverged')
     assert.match(error.message, /3 times within 10 minutes.*Find out what differs on this node/)
     // The error mentions `previous` only if the machine supports several versions.
     assert.not.match(error.message, /previous/)
     assert.is(await failureOf(replica.submit.add(1)), 'Diverged unapplied')
+
     await waitUntil(() => nodes[0].replica.status.members.length === 2, 'node 2 has left')
     assert.is(await nodes[0].replica.submit.add(1), 31)
   }),

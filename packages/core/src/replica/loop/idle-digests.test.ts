@@ -27,16 +27,19 @@ async function writeOnce(open = openReplica): Promise<void> {
       for (let turns = 0; turns < 100; turns++) await turn()
     }
   }
+
   const start = (nodeid: number, sign: number) =>
     open({ machine: account(sign), group: 'account', transport: network.node(nodeid), voters, clock })
   await using first = await start(1, 1)
   await using _second = await start(2, 1)
   await using changed = await start(3, -1)
   const found: number[] = []
+
   changed.on('warning', (warning) => warning.notice === 'diverged' && found.push(warning.index))
   changed.on('stopped', () => {})
   await pass(3000)
   assert.is(await changed.submit.book(30), 70)
+
   const { applied } = changed.status
   await pass(3000)
   assert.is(found[0], applied)

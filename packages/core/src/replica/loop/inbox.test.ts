@@ -15,16 +15,19 @@ function paused() {
     handle: ({ type }) => handled.push(inbox.holdsDownEvent ? `${type}, muted` : type),
     bytesMax: () => 100_000,
   })
+
   inbox.resumeLater()
   return { inbox, handled }
 }
 
 test('events keep their order, and the loop is muted until it learns of a lost connection', async () => {
   const { inbox, handled } = paused()
+
   inbox.receive({ type: 'drain' })
   inbox.receive({ type: 'down', error: new Error('killed') })
   inbox.afterEvents(() => handled.push('fenced'))
   assert.equal(handled, [])
+
   await waitUntil(() => handled.length > 0, 'the end of the pause')
   assert.equal(handled, ['drain, muted', 'down', 'fenced'])
 })
@@ -32,8 +35,10 @@ test('events keep their order, and the loop is muted until it learns of a lost c
 test('a full inbox makes the loop work immediately', () => {
   const { inbox, handled } = paused()
   const message = { type: 'message', from: { nodeid: 1, pid: 1 }, bytes: new Uint8Array(60_000) } as const
+
   inbox.receive(message)
   assert.is(handled.length, 0)
+
   inbox.receive(message)
   assert.is(handled.length, 2)
 })

@@ -60,6 +60,7 @@ class Stage {
       isDone = true
     }
     work.then(end, end)
+
     while (!isDone) {
       this.network.drain()
       await turn()
@@ -67,8 +68,10 @@ class Stage {
       if (this.#clock.monotonicMs() > endMs) {
         throw new Error('The group has confirmed nothing for ten minutes')
       }
+
       this.#clock.advance()
     }
+
     return work
   }
 
@@ -107,7 +110,9 @@ class Mutator {
    * @param speaksForItself whether the messages name this process as sender, instead of the original sender
    */
   send(speaksForItself: boolean): void {
-    const [choose, heard, channel] = [this.#choose, this.#heard, this.#channel as Channel]
+    const choose = this.#choose
+    const heard = this.#heard
+    const channel = this.#channel as Channel
     const original = Uint8Array.from(oneOf(choose, choose(2) === 0 ? heard.slice(-20) : heard))
     const self = { ...channel.self, incarnation: 4711 as Incarnation }
     const message = speaksForItself ? inTheNameOf(original, self) : original
@@ -122,6 +127,7 @@ async function play(seed: number, nodeid: number, speaksForItself: boolean): Pro
   const mutator = new Mutator(seed)
   await mutator.join(stage, nodeid)
   await stage.until(stage.replicas[0]?.submit.add(0) as Promise<number>)
+
   for (let count = 1; count <= commandsPerRun; count++) {
     // A new ring starts a round. The mutator then also sends changed copies of the round's messages, such as
     // PREPARE.
@@ -132,15 +138,19 @@ async function play(seed: number, nodeid: number, speaksForItself: boolean): Pro
       mutator.send(speaksForItself)
       stage.network.step()
     }
+
     assert.is(await stage.until(added), count)
+
     stage.checkHealth()
   }
+
   await stage.close()
 }
 
 for (const nodeid of [1, 4]) {
   for (const speaksForItself of [false, true]) {
     const who = speaksForItself ? 'in its own name' : 'in the name of replicas'
+
     test(`the group confirms commands although a process on node ${nodeid} sends false messages ${who}`, async () => {
       for (let seed = 1; seed <= seeds; seed++) {
         try {
@@ -177,14 +187,17 @@ function withoutCommands(transport: Transport): Transport {
 test('a message whose commands cannot be read is dropped by every replica', async () => {
   const stage = await Stage.begin()
   const learner = await stage.until(stage.open(withoutCommands(stage.network.node(4))))
+
   await stage.until(learner.ready())
   const lost = learner.submit.add(100).catch((error) => error.code)
   assert.is(await stage.until(stage.replicas[0]?.submit.add(1) as Promise<number>), 1)
+
   stage.checkHealth()
   assert.equal(
     stage.replicas.map(({ status }) => status.unreadable.damaged),
     [1, 1, 1, 1],
   )
+
   await stage.close()
   assert.is(await lost, 'Closed')
 })
@@ -201,6 +214,7 @@ function makeOutbox(room: number): { outbox: Outbox; taken: number[]; makeRoom(c
     taken.push(byte as number)
     return true
   })
+
   const makeRoom = (count: number): void => {
     left += count
     outbox.flush()
@@ -210,40 +224,51 @@ function makeOutbox(room: number): { outbox: Outbox; taken: number[]; makeRoom(c
 
 test('messages that the transport refused are sent before later ones', () => {
   const { outbox, taken, makeRoom } = makeOutbox(1)
+
   for (const byte of [1, 2, 3]) outbox.send('propose', Uint8Array.of(byte))
   makeRoom(1)
   outbox.send('propose', Uint8Array.of(4))
   makeRoom(9)
+
   assert.equal(taken, [1, 2, 3, 4])
 })
 
 test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEEN and FETCH', () => {
   const { outbox, taken, makeRoom } = makeOutbox(0)
+
   outbox.send('propose', Uint8Array.of(1))
+
   for (let i = 0; i < 10_000; i++) {
     for (const type of ['prepare', 'promise', 'refuse', 'ack', 'probe', 'seen', 'fetch'] as const) {
       outbox.send(type, Uint8Array.of(i % 256))
     }
   }
+
   makeRoom(9)
+
   const last = 9999 % 256
   assert.equal(taken, [1, ...Array.from({ length: 7 }, () => last)])
 })
 
 test('the outbox keeps every PROPOSE and CHUNK', () => {
   const { outbox, taken, makeRoom } = makeOutbox(0)
+
   for (const type of ['propose', 'propose', 'snapshot', 'snapshot', 'entries', 'entries'] as const) {
     outbox.send(type, Uint8Array.of(taken.length))
   }
+
   makeRoom(9)
+
   assert.is(taken.length, 6)
 })
 
 test('the outbox drops the messages of a membership that has ended', () => {
   const { outbox, taken, makeRoom } = makeOutbox(0)
+
   outbox.send('propose', Uint8Array.of(1))
   outbox.clear()
   makeRoom(9)
+
   assert.equal(taken, [])
 })
 

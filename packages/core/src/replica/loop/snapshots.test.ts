@@ -49,6 +49,7 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, small)
+
     await add(replica, 300)
     await replica.close()
     const stored = await content(disk)
@@ -56,6 +57,7 @@ test(
     assert.ok(stored.start.index <= (stored.snapshot?.index ?? 0))
     assert.ok(stored.record.commit >= (stored.snapshot?.index ?? 0))
     assert.ok(bytesOf(stored) < 4000, `${bytesOf(stored)} bytes of log`)
+
     const again = await open(cluster, disk, small)
     assert.is(await again.submit.add(1), 301)
   }),
@@ -80,12 +82,14 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const before = await open(cluster, disk, {})
+
     await add(before, 20)
     await before.close()
     const lent: WeakRef<Uint8Array>[] = []
     const replica = await cluster.open(1, { storage: lending(disk.open(), lent), ...small })
     await add(replica, 30)
     collectGarbage()
+
     assert.ok(lent.length >= 20)
     assert.is(lent.filter((payload) => payload.deref() !== undefined).length, 0)
   }),
@@ -96,9 +100,11 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { limits: { logBytesMax: 2000, retainedEntriesMax: 250 } })
+
     await add(replica, 300)
     await replica.close()
     const { start, snapshot, entries } = await content(disk)
+
     assert.ok((snapshot?.index ?? 0) - start.index > 100, `from ${start.index}, snapshot ${snapshot?.index}`)
     assert.ok(entries.length >= 250)
   }),
@@ -109,6 +115,7 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     let value = 0
+
     for (let round = 0; round < 20; round++) {
       const replica = await open(cluster, disk, { limits: { logBytesMax: 200, retainedEntriesMax: 1 } })
       const count = 3 + ((round * 7) % 17)
@@ -117,7 +124,9 @@ test(
       disk.crash()
       await replica.close().catch(() => {})
     }
+
     const replica = await open(cluster, disk, small)
+
     assert.is(replica.state.value, value)
   }),
 )
@@ -156,10 +165,13 @@ test(
       ...small,
     })
     const adding = add(replica, 100)
+
     await waitUntil(() => waiting.length > 0, 'a snapshot')
     assert.is(replica.status.stored?.snapshot, 0)
+
     waiting.shift()?.()
     assert.ok((replica.status.stored?.snapshot ?? 0) > 0)
+
     for (const done of waiting) done()
     await adding
   }),
@@ -177,6 +189,7 @@ test(
       write: (write, done) =>
         disk.write(write, (error) => (isSlow ? waiting.push(() => done(error)) : done(error))),
     }
+
     const [replica, other] = (await cluster.openAll((nodeid) => (nodeid === 1 ? { storage } : {}))) as [
       CounterReplica,
       CounterReplica,
@@ -187,7 +200,9 @@ test(
     const { applied, appliedCommands } = replica.status
     await add(other, 10)
     await waitUntil(() => replica.status.appliedCommands === appliedCommands + 10, 'all is applied')
+
     assert.is(replica.status.stored?.last, applied)
+
     isSlow = false
     for (const done of waiting) done()
     await waitUntil(() => replica.status.stored?.last === replica.status.applied, 'all is on disk again')
@@ -199,6 +214,7 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { limits: { logBytesMax: 100 } })
+
     await Promise.all(Array.from({ length: 2000 }, (_, n) => replica.submit.register(`name ${n}`)))
     await waitUntil(
       () => replica.status.stored?.snapshot === replica.status.applied,
@@ -206,6 +222,7 @@ test(
     )
     const before = replica.status.stored?.snapshot
     await add(replica, 20)
+
     assert.is(replica.status.stored?.snapshot, before)
   }),
 )
@@ -222,13 +239,16 @@ test('a state that cannot be encoded stops the replica with an error that names 
       },
     },
   })
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const storage = new MemoryDisk().open()
   const options = { machine, group: 'g', transport, voters: [1], storage, guard: false }
   await using replica = await openReplica({ ...options, limits: { logBytesMax: 1 } })
+
   await replica.ready()
   await Promise.allSettled(Array.from({ length: 100 }, () => replica.submit.spoil()))
   await waitUntil(() => replica.status.ended !== null, 'the replica has stopped')
+
   assert.match(
     String(replica.status.ended),
     /state cannot be encoded as a snapshot: .* state\.kept\.at is an instance of URL/,
@@ -277,6 +297,7 @@ test(
         cluster.open(2, transport(2)),
         cluster.open(3, transport(3)),
       ]
+
       const [first, second] = (await Promise.all(opened)) as [CounterReplica, CounterReplica]
       await first.ready()
       const name = 'large'.repeat(10_000)
@@ -285,6 +306,7 @@ test(
       cluster.network.partition([[1], [2, 3, 4]])
       const learner = await cluster.open(4, { voters })
       await learner.ready()
+
       assert.equal(learner.state.names, [name])
     },
     [1, 2, 3, 4],
@@ -303,6 +325,7 @@ async function withReplica<T>(act: (replica: Replica<typeof counter>) => Promise
     voters: [1],
     limits,
   })
+
   await replica.ready()
   return await act(replica)
 }
@@ -314,6 +337,7 @@ test('a capture does not include commands that are applied later', () =>
     const captured = await replica.admin.capture()
     await replica.submit.add(7)
     const { index, state } = await stateAtEnd(counter, captured)
+
     assert.equal([index, state], [applied, { value: 5, names: [] }])
     assert.equal(captured.owner, { group: 'captured', nodeid: 1, machine: 'counter' })
     assert.equal([captured.start.index, captured.entries, captured.record.commit], [applied, [], applied])
@@ -328,12 +352,15 @@ test('encoding a capture yields to the event loop after each chunk', () =>
     })
     let next = counting
     const chunks: number[] = []
+
     for await (const { length } of (
       (await replica.admin.capture()).snapshot as NonNullable<Stored['snapshot']>
     ).chunks) {
       chunks.push(length)
     }
+
     clearImmediate(next)
+
     assert.ok(chunks.length > 3 && Math.max(...chunks) <= 64, `${chunks}`)
     assert.ok(turns >= chunks.length - 1, `${turns} turns for ${chunks.length} chunks`)
   }))
@@ -343,7 +370,9 @@ const chunk = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes)
 test('chunks are copied into shared buffers', () => {
   const given = chunk(1, 2, 3)
   const kept = new ChunkBuffers().keep(given)
+
   given.fill(0)
+
   equal(kept, chunk(1, 2, 3))
   is(kept.buffer instanceof SharedArrayBuffer, true)
 })
@@ -355,8 +384,10 @@ for (const [what, end] of [
   test(`the buffers of a snapshot that ${what} are used again, if they are large enough`, () => {
     const memory = new ChunkBuffers()
     const before = [memory.keep(chunk(1, 2, 3)), memory.keep(chunk(4))]
+
     end(memory)
     memory.reuse()
+
     const after = [memory.keep(chunk(5, 6)), memory.keep(chunk(7, 8)), memory.keep(chunk(9))]
     equal(after, [chunk(5, 6), chunk(7, 8), chunk(9)])
     is(after[0]?.buffer, before[0]?.buffer)

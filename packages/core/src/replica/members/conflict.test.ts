@@ -27,6 +27,7 @@ async function openGroup(
       transport: network.node(nodeid),
       voters: listVoters(nodeid),
     })
+
     replica.on('no-quorum', () => {})
     replica.on('warning', (warning) => lastWarnings.set(nodeid, warning))
     return replica

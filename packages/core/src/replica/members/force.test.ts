@@ -29,11 +29,13 @@ test(
   'the only survivor of three continues alone with a new voter set',
   onCluster(async (cluster) => {
     const [survivor, second, third] = (await cluster.openAll()) as Three
+
     await survivor.submit.add(1)
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const waiting = survivor.submit.add(10)
     survivor.admin.force({ missing: [2, 3], voters: [1] })
+
     assert.is(await waiting, 11)
     assert.equal(survivor.status.voters, { nodeids: [1], policy: 'majority' })
     assert.is(await survivor.read((state) => state.value), 11)
@@ -44,10 +46,12 @@ test(
   'without `logOf`, force has no effect unless `missing` lists all missing voters',
   onCluster(async (cluster) => {
     const [survivor, second, third] = (await cluster.openAll()) as Three
+
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
     const noQuorum = survivor.once('no-quorum')
     survivor.admin.force({ missing: [2], voters: [1] })
+
     assert.equal((await noQuorum).obstacle, { reason: 'no-quorum', missing: [3] })
     assert.is(survivor.status.primary, false)
   }),
@@ -58,8 +62,10 @@ test(
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second, third] = replicas
+
     await splitByForce(cluster, replicas)
     assert.is(await survivor.submit.add(10), 11)
+
     const warnings: string[] = []
     second.on('warning', ({ notice }) => warnings.push(notice))
     cluster.network.heal()
@@ -79,6 +85,7 @@ test(
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second] = replicas
+
     await splitByForce(cluster, replicas)
     for (let count = 0; count < 20; count++) await survivor.submit.add(1)
     const seen: unknown[] = []
@@ -87,16 +94,19 @@ test(
       (value) => seen.push(value),
     )
     const archived = channel('quorate:warning')
+
     // The channel is called synchronously, before the replica can catch up.
     const look = (message: unknown): void => {
       if ((message as { nodeid: number }).nodeid !== 2) return
       assert.throws(() => second.state, /given up its state/)
       seen.push(second.hasState)
     }
+
     archived.subscribe(look)
     cluster.network.heal()
     await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
     archived.unsubscribe(look)
+
     assert.equal(seen, [false, 21])
   }),
 )
@@ -106,6 +116,7 @@ test(
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second] = replicas
+
     await splitByForce(cluster, replicas)
     const emitted: unknown[] = []
     const reading = (async () => {
@@ -117,7 +128,9 @@ test(
     const before = emitted.length
     await survivor.submit.register('kept')
     await waitUntil(() => emitted.length > before, 'the new events are emitted')
+
     assert.equal(emitted.at(-1), { registered: 'kept' })
+
     await second.close()
     await reading
   }),
@@ -130,6 +143,7 @@ test(
     const replicas = (await cluster.openAll((nodeid) =>
       nodeid === 2 ? { storage: disk.open() } : {},
     )) as Three
+
     await splitByForce(cluster, replicas)
     const [survivor, second, third] = replicas
     await Promise.all([second.close(), third.close()])
@@ -139,6 +153,7 @@ test(
     assert.is(await back.submit.add(10), 11)
     assert.is(disk.archives.length, 1)
     assert.equal(disk.archives[0]?.record.voters.nodeids, [1, 2, 3])
+
     await back.close()
     await survivor.submit.add(1)
     const again = await cluster.open(2, { storage: disk.open(), voters: [1] })
@@ -152,14 +167,17 @@ test(
   'force throws if an option is invalid, the daemon is down or the replica is closed',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
+
     await replica.ready()
     assert.throws(() => replica.admin.force({ voters: [] }), /replica.admin.force: voters is empty/)
     assert.throws(() => replica.admin.force({ voters: [1, 1] }), /voters contains node 1 twice/)
     assert.throws(() => replica.admin.force({ missing: [0] }), /missing has the invalid node id 0/)
     assert.throws(() => replica.admin.force({ logOf: 1.5 }), /logOf has the invalid node id 1.5/)
+
     cluster.network.crashNode(1)
     await replica.once('down')
     assert.throws(() => replica.admin.force({}), /No quorum: the local daemon is down/)
+
     await replica.close()
     assert.throws(() => replica.admin.force({}), /was closed/)
   }),
@@ -170,6 +188,7 @@ test(
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [first, second] = replicas
+
     await splitByForce(cluster, replicas)
     second.admin.force({ missing: [1, 3], voters: [2] })
     await waitUntil(() => isIn(second.status, [2]), 'node 2 is forced')
@@ -179,6 +198,7 @@ test(
       'all have met',
     )
     assert.equal([await first.submit.add(1), await second.submit.add(1)], [2, 102])
+
     first.admin.force({ logOf: 1 })
     await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all follow node 1')
     assert.is(await second.submit.add(1), 3)

@@ -16,6 +16,7 @@ interface Pair {
 function onPair(play: (pair: Pair) => Promise<void>): () => Promise<void> {
   const disks = [new MemoryDisk(), new MemoryDisk()]
   const options = (nodeid: number) => ({ policy: 'votequorum', storage: disks[nodeid - 1]?.open() }) as const
+
   return onCluster(
     async (cluster) => {
       const [a, b] = (await cluster.openAll(options)) as [CounterReplica, CounterReplica]
@@ -38,6 +39,7 @@ test(
   onPair(async ({ a, b, reopen }) => {
     equal(await close(b), [])
     is(await a.submit.add(1), 1)
+
     const again = await reopen(2)
     await again.ready()
     equal(again.status.standbys, [])
@@ -67,7 +69,9 @@ test(
   'a replica closes with a warning if the other one does not respond',
   onPair(async ({ a, b, cluster }) => {
     cluster.network.withhold(1)
+
     equal(await close(b), ['hand-over-failed'])
+
     cluster.network.release(1)
     await close(a)
   }),

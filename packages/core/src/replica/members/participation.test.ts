@@ -46,6 +46,7 @@ function setUp() {
       }
     },
   }
+
   const participation = new Participation({
     clock,
     timeouts: () => ({ noQuorumMs: 1000 }),
@@ -58,32 +59,39 @@ function setUp() {
     onQuorumLost: () => published.push('(reads fail)'),
     onPrimary: () => published.push('(ready)'),
   })
+
   const graceEnds = (): boolean => {
     const due = fire
     fire = null
     due?.()
     return due !== null
   }
+
   return { participation, published, current, graceEnds }
 }
 
 test('an obstacle is cleared once the replica catches up', () => {
   const { participation } = setUp()
+
   participation.handleNotice({ notice: 'obstacle', obstacle })
   assert.equal(participation.obstacle, obstacle)
+
   participation.handleNotice(catchingUp)
   assert.is(participation.obstacle, null)
 })
 
 test('an obstacle is cleared once the replica adopts an epoch, even if the epoch cannot commit yet', () => {
   const { participation } = setUp()
+
   participation.handleNotice({ notice: 'obstacle', obstacle })
   participation.handleNotice(adopted)
+
   assert.is(participation.obstacle, null)
 })
 
 test('after a log was archived, `quorum` is not published before the first entry of the next epoch is applied', () => {
   const { participation, published } = setUp()
+
   participation.handleView(view)
   participation.handleNotice(adopted)
   participation.handleApplied(11)
@@ -91,16 +99,19 @@ test('after a log was archived, `quorum` is not published before the first entry
   participation.handleNotice({ notice: 'archived' })
   participation.handleNotice(adopted)
   assert.is(participation.isPrimary, false)
+
   participation.handleApplied(11)
   assert.equal(published, ['warning', 'quorum', 'current', '(ready)'])
 })
 
 test('`quorum` is published once the first entry of the epoch is applied', () => {
   const { participation, published, graceEnds } = setUp()
+
   participation.handleView(view)
   participation.handleNotice(adopted)
   participation.handleApplied(10)
   assert.equal(published, ['view'])
+
   participation.handleApplied(11)
   assert.equal(published, ['view', 'quorum', 'current', '(ready)'])
   assert.not(graceEnds())
@@ -108,9 +119,11 @@ test('`quorum` is published once the first entry of the epoch is applied', () =>
 
 test('`quorum` is published immediately if a snapshot contained the first entry of the epoch', () => {
   const { participation, published } = setUp()
+
   participation.handleNotice(catchingUp)
   participation.handleApplied(12)
   assert.not(participation.isPrimary)
+
   participation.handleNotice(adopted)
   assert.ok(participation.isPrimary)
   assert.equal(published, ['catching-up', 'quorum', 'transfer', 'current', '(ready)'])
@@ -118,6 +131,7 @@ test('`quorum` is published immediately if a snapshot contained the first entry 
 
 test('the event `current` names a snapshot only if the replica received one to catch up', () => {
   const { participation, current } = setUp()
+
   participation.handleNotice(catchingUp)
   participation.handleNotice({ notice: 'restored', index: 9 })
   participation.handleNotice(adopted)
@@ -125,6 +139,7 @@ test('the event `current` names a snapshot only if the replica received one to c
   participation.handleNotice(left)
   participation.handleNotice(catchingUp)
   participation.handleNotice(adopted)
+
   assert.equal(current, [
     { index: 11, snapshot: 9 },
     { index: 11, snapshot: null },
@@ -133,12 +148,14 @@ test('the event `current` names a snapshot only if the replica received one to c
 
 test('after noQuorumMs without `primary`, reads fail until the replica is `primary` again', () => {
   const { participation, published, graceEnds } = setUp()
+
   participation.handleNotice({ notice: 'obstacle', obstacle })
   assert.not(participation.isQuorumLost)
   assert.ok(graceEnds())
   assert.ok(participation.isQuorumLost)
   assert.equal(participation.obstacle, obstacle)
   assert.equal(published, ['no-quorum', '(reads fail)'])
+
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   assert.not(participation.isQuorumLost)
@@ -147,18 +164,22 @@ test('after noQuorumMs without `primary`, reads fail until the replica is `prima
 
 test('a replica that does not know the obstacle still publishes `no-quorum`', () => {
   const { participation, published, graceEnds } = setUp()
+
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   participation.handleNotice(left)
   graceEnds()
+
   assert.equal(published.slice(-2), ['no-quorum', '(reads fail)'])
 })
 
 test('reads wait while the replica catches up', () => {
   const { participation, published, graceEnds } = setUp()
+
   participation.handleNotice(catchingUp)
   for (let i = 0; i < 5; i++) assert.ok(graceEnds())
   assert.not(participation.isQuorumLost)
+
   participation.handleView(view)
   assert.ok(graceEnds())
   assert.ok(participation.isQuorumLost)
@@ -167,8 +188,10 @@ test('reads wait while the replica catches up', () => {
 
 test('a replica that has caught up loses its quorum if the group still commits nothing', () => {
   const { participation, published, graceEnds } = setUp()
+
   participation.handleNotice(catchingUp)
   participation.handleNotice(adopted)
+
   assert.is(participation.catchingUp, null)
   assert.ok(graceEnds())
   assert.equal(published, ['catching-up', 'no-quorum', '(reads fail)'])
@@ -176,12 +199,14 @@ test('a replica that has caught up loses its quorum if the group still commits n
 
 test('`current` is not published again if the replica did not have to catch up', () => {
   const { participation, published } = setUp()
+
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   participation.handleNotice(left)
   published.length = 0
   participation.handleNotice({ ...adopted, base: 20 })
   participation.handleApplied(21)
+
   assert.equal(published, ['quorum', '(ready)'])
 })
 
@@ -200,6 +225,7 @@ async function openAlone() {
       return () => {}
     },
   }
+
   const transport = new MemoryNetwork({ nodes: [1, 2] }).node(1)
   const timeouts = { noQuorumMs: 50 }
   const options = { machine: counter, group: 'alone', transport, timeouts, clock, voters: [1, 2] }
@@ -209,11 +235,13 @@ async function openAlone() {
 
 test('without a listener for `no-quorum`, a process warning names the missing node', async () => {
   await using alone = await openAlone()
+
   await alone.replica.once('no-quorum')
   await waitUntil(() => 'missing' in (alone.replica.status.obstacle ?? {}))
   const warned = once(process, 'warning')
   await alone.warn()
   const [warning] = (await warned) as [Error & { code: string }]
+
   assert.is(warning.code, 'QUORATE_NO_QUORUM')
   assert.match(warning.message, /^The replica of 'alone' on node 1 waits\. .* start node 2, or restart it/)
 })
@@ -221,6 +249,7 @@ test('without a listener for `no-quorum`, a process warning names the missing no
 test('with a listener for `no-quorum`, there is no process warning', async () => {
   const warnings: Error[] = []
   const note = (warning: Error) => void warnings.push(warning)
+
   process.on('warning', note)
   await using alone = await openAlone()
   await alone.replica.once('no-quorum')
@@ -228,6 +257,7 @@ test('with a listener for `no-quorum`, there is no process warning', async () =>
   await alone.warn()
   await sleep(5) // A warning is emitted on the next turn.
   process.off('warning', note)
+
   assert.equal(warnings, [])
 })
 

@@ -63,7 +63,9 @@ const nodes = [1, 2, 3]
 
 async function rejection(call: Promise<unknown>): Promise<string> {
   const error = await call.catch((thrown: unknown) => thrown)
+
   assert.instance(error, QuorateError)
+
   const { code, outcome, message } = error as QuorateError
   return `${code}, ${outcome}: ${message}`
 }
@@ -79,6 +81,7 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
     openReplica({ ...options, machine, transport: network.node(2), storage: disk.open() })
   let second: Replica = await openSecond(before)
   const replica = await openReplica({ ...options, machine: after, transport: network.node(1) })
+
   return {
     replica,
     /**
@@ -104,6 +107,7 @@ test('a replica that was between two epochs at the switch reports it, too', asyn
     openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
   const old = await openVoter(older)
   await using away = await openReplica({ ...options, machine: newer, transport: network.node(2) })
+
   await away.barrier()
   const reported: unknown[] = []
   away.on('migrated', (versions) => reported.push(versions))
@@ -114,15 +118,20 @@ test('a replica that was between two epochs at the switch reports it, too', asyn
   network.heal()
   await waitUntil(() => away.status.primary, 'the replica is back')
   await away.barrier()
+
   assert.equal(reported, [{ from: 1, to: 2 }])
 })
 
 test('without migrate, the new version works at once, with the schemas and commands of the running one', async () => {
   await using group = await halfUpgraded(older, newer)
+
   const { replica } = group
   assert.is(replica.version, 0)
-  const [early, tooEarly] = [replica.submit.add(), rejection(replica.submit.double())]
+
+  const early = replica.submit.add()
+  const tooEarly = rejection(replica.submit.double())
   assert.is(await early, 1)
+
   const tooOld =
     /^VersionTooOld, unapplied: The command 'double' belongs to version 2 of machine 'tally', but the group runs version 1/
   assert.match(await tooEarly, tooOld)
@@ -134,6 +143,7 @@ test('without migrate, the new version works at once, with the schemas and comma
   )
   assert.is(await group.finish(() => replica.submit.add()), 101)
   assert.is(await replica.submit.double(), 202)
+
   const inputs = [...replica.history.entries()].flatMap(({ records }) =>
     records.filter(({ name }) => name === 'add'),
   )
@@ -208,7 +218,8 @@ test('across a migrate, each version is served only while the group runs it', as
     ({ values }) => values,
     ({ key, after }) => seen.push([key, after]),
   )
-  const [oldEvents, newEvents] = [previous.events(), replica.events()]
+  const oldEvents = previous.events()
+  const newEvents = replica.events()
   assert.equal([previous.state, previous.previous], [{ value: 0 }, undefined])
   assert.is(await previous.submit.add(4), 4)
   assert.is(await previous.read(({ value }) => value), 4)
@@ -272,6 +283,7 @@ test('across a migrate, the function of whileLeading runs only on the state of i
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group
   const terms: string[] = []
+
   // At first, the replica does not know the group's version.
   const tokens = new Set<number>()
   replica.whileLeading(
@@ -280,6 +292,7 @@ test('across a migrate, the function of whileLeading runs only on the state of i
   await replica.previous.submit.add(4)
   await replica.previous.submit.add(0)
   assert.equal([terms, replica.status.leader], [[], null])
+
   replica.previous.whileLeading(async ({ signal, token }) => {
     tokens.add(token)
     terms.push(`old leads ${replica.previous.state.value}`)
@@ -287,6 +300,7 @@ test('across a migrate, the function of whileLeading runs only on the state of i
     await sleep(50)
     terms.push('old stops')
   })
+
   await waitUntil(() => terms.length === 1, 'the old version leads')
   await group.finish(() => {})
   await waitUntil(() => terms.length === 3, 'the new version leads')
@@ -297,12 +311,14 @@ test('across a migrate, the function of whileLeading runs only on the state of i
 test('a command that the switch refuses does not use up its idempotency key', async () => {
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group
+
   await replica.ready()
   const keyed = { idempotency: { client: 'ann', key: 'order 1' } }
   assert.match(
     await group.finish(() => rejection(replica.previous.with(keyed).submit.add(5))),
     /^VersionTooNew/,
   )
+
   for (const _copy of [1, 2]) await replica.with(keyed).submit.add({ key: 'a', by: 5 })
   assert.is(replica.state.values.get('a'), 5)
 })
@@ -315,9 +331,13 @@ test('a part that stays the same is served throughout, while another part migrat
     previous: before,
     parts: { same: older, changed: reshaped },
   })
+
   await using group = await halfUpgraded(before, after)
   const { replica } = group
-  const [same, changed] = [replica.part('same'), replica.part('changed')]
+  const same = replica.part('same')
+
+  const changed = replica.part('changed')
+
   assert.is(await changed.previous.submit.add(4), 4)
   assert.is(await replica.submit['same/add'](2), 2)
   assert.is(await same.read(({ value }) => value), 2)
@@ -334,7 +354,9 @@ test('a part that stays the same is served throughout, while another part migrat
 test('a new group begins with the newest version, and applies a command that was submitted before', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   await using replica = await openReplica({ machine: reshaped, group: 'tally', transport, voters: [1] })
+
   await replica.submit.add({ key: 'a', by: 1 })
+
   assert.equal([replica.version, [...replica.state.values]], [2, [['a', 1]]])
 })
 
@@ -349,12 +371,15 @@ test('if `previous` is not what the old program runs, the replica stops, and the
   const [first] = old as [Replica<typeof older>]
   const upgraded = await openReplica({ ...options, machine, transport: network.node(1) })
   const stopped = upgraded.once('stopped')
+
   await first.submit.add(1)
   network.reform(nodes)
   const { code, message } = (await stopped).error
+
   assert.is(code, 'Diverged')
   assert.match(message, /'previous' of machine 'tally' is exactly the definition that the older builds run/)
   assert.is(await first.submit.add(1), 2)
+
   await Promise.all([upgraded, ...old].map((replica) => replica.close()))
 })
 
@@ -380,9 +405,12 @@ for (const hasDisk of [false, true]) {
       })
       return replica
     }
+
     const replicas = await Promise.all(nodes.map((nodeid) => open(nodeid, 1, 1)))
     const [first] = replicas as [(typeof replicas)[0]]
+
     await first.submit.add(1)
+
     for (const [lowest, highest] of [
       [1, 2],
       [2, 3],
@@ -395,9 +423,12 @@ for (const hasDisk of [false, true]) {
         await replica.submit.add(1)
       }
     }
+
     const [again] = replicas as [(typeof replicas)[0]]
     await waitUntil(() => again.status.versions.machine === 3, 'all run version 3')
+
     assert.is(await again.read(({ value }) => value), 7)
+
     await Promise.all(replicas.map((replica) => replica.close()))
   })
 }
@@ -412,12 +443,14 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
       return { value }
     },
   })
+
   const network = new MemoryNetwork({ nodes: [1] })
   const disk = new MemoryDisk()
   const options = { group: 'tally', voters: [1] }
   const open = <M extends Machine>(machine: M) =>
     openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
   const old = await open(older)
+
   await old.submit.add(-1)
   await old.close()
   const refused = await open(strict)
@@ -427,10 +460,12 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
   assert.match(warning.text, /The state cannot be migrated: a negative value. The group keeps its version/)
   assert.is(await refused.previous.submit.add(2), 1)
   assert.is(refused.status.versions.machine, 1)
+
   await refused.close()
   const raised = await open(strict)
   await raised.ready()
   assert.is(raised.status.versions.machine, 2)
+
   await raised.close()
 })
 
@@ -446,22 +481,27 @@ test('a rolling upgrade migrates once on each replica, and no command comes betw
       return { value }
     },
   })
+
   const network = new MemoryNetwork({ nodes })
   const open = <M extends Machine>(machine: M, nodeid: number) =>
     openReplica({ machine, group: 'tally', voters: nodes, transport: network.node(nodeid) })
   const [first, second, old] = await Promise.all([open(picky, 1), open(picky, 2), open(older, 3)])
+
   await first.previous.submit.add(1)
   await old.close()
   await first.previous.submit.add(1)
   assert.is(migrations, 0)
+
   // This command is submitted when a trial has seen a state that can be migrated.
   const late = second.once('busy').then(() => rejection(second.previous.submit.add(-10)))
   const third = await open(picky, 3)
   assert.match(await late, /^VersionTooNew, unapplied/)
   assert.is(await second.submit.add(-10), -8)
+
   const replicas = [first, second, third]
   await waitUntil(() => replicas.every(({ state }) => state.value === -8), 'all have applied the command')
   assert.equal([migrations, replicas.map(({ version }) => version)], [3, [2, 2, 2]])
+
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
@@ -472,6 +512,7 @@ test('a faulty migrate is reported on the first upgraded node', async () => {
     previous: older,
     migrate: () => JSON.parse('{'),
   })
+
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const disk = new MemoryDisk()
   const options = { group: 'tally', voters: [1, 2] }
@@ -479,9 +520,11 @@ test('a faulty migrate is reported on the first upgraded node', async () => {
     openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
   await using second = await openReplica({ ...options, machine: older, transport: network.node(2) })
   const old = await open(older)
+
   await old.submit.add(1)
   await old.close()
   await using upgraded = await open(faulty)
+
   assert.is((await upgraded.once('warning')).notice, 'machine-failed')
   assert.is(await second.submit.add(1), 2)
 })
@@ -497,6 +540,7 @@ test('ready() resolves if a hold arrives while it waits for the switch', async (
     onQuorumLost() {},
     onPrimary() {},
   })
+
   const ready = participation.waitUntilReady({ deadlineMs: 1 })
   participation.handleNotice({ notice: 'adopted', base: 0 } as Notice)
   participation.handleApplied(1)

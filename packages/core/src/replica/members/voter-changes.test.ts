@@ -35,7 +35,9 @@ test(
   onCluster(
     async (cluster) => {
       const [first, second] = await openWith(cluster, [1])
+
       assert.equal([second.status.role, first.status.standbys], ['standby', [2]])
+
       const events: unknown[] = []
       second.on('voters', ({ voters }) => events.push([voters.nodeids, voters.next]))
       second.on('no-quorum', (event) => events.push(event))
@@ -56,11 +58,13 @@ test(
   'calls that overlap take effect one after the other, and a repeated call changes nothing',
   onCluster(async (cluster) => {
     const [first, second, , fourth] = await openWith(cluster, [1, 2, 3])
+
     await Promise.all([
       first.admin.changeVoters({ add: [4] }),
       second.admin.changeVoters({ add: [5] }),
       second.admin.changeVoters({ remove: [2] }),
     ])
+
     const to = [1, 3, 4, 5]
     assert.equal(await fourth.admin.changeVoters({ add: [4], remove: [2] }), { from: to, to, waitingFor: [] })
   }, five),
@@ -72,8 +76,10 @@ test(
     const [first, , third, , fifth] = await openWith(cluster, [1, 2, 3], (nodeid) =>
       nodeid === 4 ? { role: 'learner' } : {},
     )
+
     await Promise.all([third.close(), fifth.close()])
     await waitUntil(() => first.status.members.length === 3, 'the others have left')
+
     for (const [change, code, reason] of [
       [{ remove: [2] }, 'Rejected', /lose its majority.* without node 3/],
       [{ remove: [1, 2, 3] }, 'Rejected', /no voter would be left/],
@@ -88,7 +94,9 @@ test(
         assert.match(error.message, reason)
       }
     }
+
     const plan = await first.admin.changeVoters({ remove: [3], dryRun: true })
+
     assert.equal(
       [plan.to, votersAt(first)],
       [
@@ -109,6 +117,7 @@ function heldStorage(): { readonly storage: Storage; release(): void } {
     write: (write, done) =>
       held === null ? inner.write(write, done) : void held.push(() => inner.write(write, done)),
   }
+
   const release = (): void => {
     for (const write of held ?? []) write()
     held = null
@@ -121,6 +130,7 @@ test(
   onCluster(
     async (cluster) => {
       const first = await cluster.open(1, { voters: [1] })
+
       await first.submit.add(1)
       const { storage, release } = heldStorage()
       const second = await cluster.open(2, { voters: [1], storage })
@@ -131,10 +141,12 @@ test(
         'DeadlineExceeded unapplied',
       )
       assert.is(await first.submit.add(1), 2)
+
       release()
       await waitUntil(() => first.status.upToDate.length === 2, 'node 2 has caught up')
       await second.submit.add(1)
       assert.equal(first.status.voters, { nodeids: [1], policy: 'majority' })
+
       await first.admin.changeVoters({ add: [2] })
       assert.equal(votersAt(first), [1, 2])
     },
@@ -147,6 +159,7 @@ test(
   onCluster(
     async (cluster) => {
       const first = await cluster.open(1, { voters: [1] })
+
       await first.ready()
       const { storage, release } = heldStorage()
       await cluster.open(2, { voters: [1], storage })
@@ -154,7 +167,9 @@ test(
       const failure = failureOf(first.admin.changeVoters({ add: [2] }))
       await first.submit.add(1)
       await first.close()
+
       assert.is(await failure, 'Closed unapplied')
+
       release()
     },
     [1, 2],
@@ -192,11 +207,13 @@ test(
   'a removed node that is cut off does not recommend force, and can be added again',
   onCluster(async (cluster) => {
     const [first, , third] = await openWith(cluster, [1, 2, 3])
+
     await third.admin.changeVoters({ remove: [3] })
     cluster.network.partition([[1, 2], [3]])
     await first.submit.add(1)
     await waitUntil(() => third.status.obstacle !== null, 'node 3 knows why it waits')
     assert.not.match(describeObstacle(third.status.obstacle as never), 'force')
+
     cluster.network.heal()
     await third.ready()
     await third.admin.changeVoters({ add: [3] })
@@ -208,13 +225,16 @@ test(
   'force is refused while the group has a majority without the missing nodes',
   onCluster(async (cluster) => {
     const [first] = await openWith(cluster, [1, 2, 3])
+
     await waitUntil(() => first.status.upToDate.length === 3, 'all have acked')
+
     for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }]) {
       assert.throws(
         () => first.admin.force(order),
         ({ code }: { code: string }) => code === 'Rejected',
       )
     }
+
     // A majority that hangs is still in the view.
     first.admin.force({ missing: [2, 3], voters: [1] })
     await waitUntil(() => votersAt(first).length === 1, 'the order is carried out')

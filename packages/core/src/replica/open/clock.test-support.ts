@@ -57,6 +57,7 @@ export class TurnClock extends SteppedClock {
 
   async #run(): Promise<void> {
     this.#isRunning = true
+
     while (this.timers.size > 0) {
       await turn()
       this.nowMs += turnMs
@@ -64,6 +65,7 @@ export class TurnClock extends SteppedClock {
         if (timer.atMs <= this.nowMs && this.timers.delete(timer)) timer.fire()
       }
     }
+
     this.#isRunning = false
   }
 }

@@ -21,7 +21,9 @@ const after = (delayMs: number): Promise<number> => {
 
 test('a timer never fires early', async () => {
   const delays = Array.from({ length: 200 }, (_, i) => i / 7)
+
   const passed = await Promise.all(delays.map(after))
+
   for (const [place, delayMs] of delays.entries()) assert.ok((passed[place] as number) >= delayMs)
 })
 
@@ -30,9 +32,11 @@ test('a cancelled timer does not fire', async () => {
   const cancel = systemClock.setTimer(1, () => {
     fired = true
   })
+
   cancel()
   await after(10)
   cancel()
+
   assert.not(fired)
 })
 
@@ -41,8 +45,11 @@ test('a delay can be longer than the longest delay of setTimeout', async () => {
   const cancel = systemClock.setTimer(2 ** 31 + 5, () => {
     fired = true
   })
+
   await after(10)
+
   assert.not(fired)
+
   cancel()
 })
 
@@ -91,7 +98,9 @@ function loopOn(clock: Clock): Loop {
     limits: defaultReplicaLimits,
     messageBytesMax: Number.POSITIVE_INFINITY,
   }
+
   const ports = { clock, storage: null, send: () => true, wake: () => {} }
+
   return new Loop(() => new ReplicatedState(counter), options, ports, {
     numbered() {},
     outcomes() {},
@@ -110,13 +119,16 @@ function loopOn(clock: Clock): Loop {
 test('the loop reads the wall clock every second, even if nothing else happens', () => {
   const hand = new HandClock()
   const loop = loopOn(hand)
+
   loop.start({ nodeid: 1, pid: 1 })
   assert.is(loop.engine.state.wallOffsetMs, 5000)
+
   for (const offsetMs of [9000, 3000]) {
     hand.offsetMs = offsetMs
     hand.pass(1000)
     assert.is(loop.engine.state.wallOffsetMs, offsetMs)
   }
+
   loop.stop()
   assert.is(hand.timers.length, 0)
 })

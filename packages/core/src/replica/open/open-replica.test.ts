@@ -52,13 +52,16 @@ test('a storage cannot be given to two replicas, not even after the first was cl
     initial: () => ({ value: 0 }),
     reducers: { add: (state, by: number) => (state.value += by) },
   })
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const storage = new MemoryDisk().open()
   const open = (group: string) => openReplica({ machine, group, transport, voters: [1], storage })
   const replica = await open('first')
+
   const rejection = (): Promise<string> => open('second').then(String, String)
   assert.match(await rejection(), /storage was already given to a replica/)
   assert.is(await replica.submit.add(1), 1)
+
   await replica.close()
   assert.match(await rejection(), /Open a new storage for each call/)
 })
@@ -72,9 +75,12 @@ test('an opening that fails leaves no timer behind', async () => {
     },
     reducers: {},
   })
+
   const clock = new CountingClock()
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+
   const opening = openReplica({ machine, group: 'none', transport, voters: [1], clock })
+
   assert.match(String(await opening.catch(String)), /a bug of the machine/)
   assert.is(clock.running, 0)
 })
@@ -83,11 +89,13 @@ test('openReplica closes the storage if an option is wrong', async () => {
   const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const disk = new MemoryDisk()
+
   for (const wrong of [{ overload: 'never' }, { group: '' }, { voters: [] }]) {
     const options = { machine, group: 'g', transport, voters: [1], storage: disk.open(), ...wrong }
     const opening = openReplica(options as unknown as ReplicaOptions)
     assert.is(await opening.catch(({ code }) => code), 'BadOption')
   }
+
   await disk.open().close()
 })
 
@@ -121,6 +129,7 @@ test('a join that succeeds after the signal has fired is undone', async () => {
   }
   const witness = await network.node(2).join('g', listener)
   let goOn = (): void => {}
+
   const join =
     (giveUp: () => void): Transport['join'] =>
     async (...args) => {
@@ -130,7 +139,9 @@ test('a join that succeeds after the signal has fired is undone', async () => {
       })
       return node.join(...args)
     }
+
   assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+
   goOn()
   await waitUntil(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
   await witness.close()
@@ -142,12 +153,15 @@ test('if a late join cannot be undone, the process continues', async () => {
     hasClosed = true
     throw new Error('the daemon has died')
   }
+
   const join = (giveUp: () => void) => async () => {
     giveUp()
     await new Promise(setImmediate)
     return { close } as Channel
   }
+
   assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+
   // An unhandled rejection would fail this test file.
   await waitUntil(() => hasClosed, 'the channel is closed')
 })
@@ -187,9 +201,11 @@ test(
     ]
     const stopped = first.once('stopped')
     const { self } = first.status
+
     tapped.listener({ type: 'down', error: new Error('the daemon has died') })
     tapped.listener({ type: 'up', self })
     assert.is(first.status.ended, null)
+
     tapped.listener({ type: 'down', error: new Error('the daemon has died') })
     tapped.listener({ type: 'up', self: { ...self, nodeid: 2 } })
     assert.match((await stopped).error.message, /node 1/)

@@ -130,9 +130,11 @@ for (const [what, options, message] of refusals) {
     const error = await openReplica({ ...good, ...options } as ReplicaOptions).catch(
       (thrown: unknown) => thrown,
     )
+
     assert.instance(error, QuorateError)
     assert.is((error as QuorateError).code, 'BadOption')
     assert.match(String(error), message)
+
     await (await openReplica(good)).close()
   })
 }
@@ -143,20 +145,26 @@ test('an option given as undefined has its default', async () => {
     limits: { openBytesMax: undefined },
     clock: undefined,
   } as unknown as ReplicaOptions<typeof counter>)
+
   await replica.submit.add(1)
+
   assert.is(replica.status.role, 'voter')
+
   await replica.close()
 })
 
 test('a replica keeps the stored voters if the option `voters` lists others, and warns', async () => {
   const disk = new MemoryDisk()
   const replica = await openReplica({ ...good, storage: disk.open() })
+
   await replica.submit.add(1)
   await replica.close()
   const again = await openReplica({ ...good, voters: [1, 2], storage: disk.open() })
+
   const warnings = differences(again)
   assert.is(await again.submit.add(1), 2)
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
+
   await again.close()
 })
 
@@ -171,10 +179,12 @@ test('openReplica throws VersionTooNew if the storage belongs to a newer machine
   const disk = new MemoryDisk()
   const options = { group: 'versions', transport: new MemoryNetwork({ nodes: [1] }).node(1), voters: [1] }
   const newer = await openReplica({ ...options, machine: versioned(2), storage: disk.open() })
+
   await newer.submit.go()
   await newer.close()
   const older = openReplica({ ...options, machine: versioned(1), storage: disk.open() })
   const error = (await older.catch((thrown: unknown) => thrown)) as QuorateError
+
   assert.is(error.code, 'VersionTooNew')
   assert.match(error.message, /has version 2, but this build has version 1 .* Start a newer build/)
 })
@@ -184,10 +194,12 @@ test('openReplica refuses a stored command for which the machine has no reducer'
   const network = new MemoryNetwork({ nodes: [1] })
   const options = { group: 'machines', transport: network.node(1), voters: [1] }
   const first = await openReplica({ ...options, machine: counter, storage: disk.open() })
+
   await first.submit.add(1)
   await first.close()
   const other = defineMachine({ name: 'counter', version: 1, initial: () => ({}), reducers: {} })
   const opened = await openReplica({ ...options, machine: other, storage: disk.open() }).catch(String)
+
   assert.match(String(opened), /this build lacks command 'add'/)
 })
 
@@ -220,8 +232,10 @@ function differences(replica: CounterReplica): VotersDiffer[] {
 
 async function rejection(opening: Promise<unknown>): Promise<string> {
   const error = await opening.catch((thrown: unknown) => thrown)
+
   assert.instance(error, QuorateError)
   assert.is((error as QuorateError).code, 'BadOption')
+
   return (error as QuorateError).message
 }
 
@@ -233,7 +247,9 @@ test(
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll(() => ({ voters: undefined }))
     const warnings = replicas.map(differences)
+
     await replicas[0]?.submit.add(1)
+
     for (const { status } of replicas) {
       assert.equal([status.voters.nodeids, status.role], [[1, 2, 3], 'voter'])
     }
@@ -243,18 +259,24 @@ test(
 
 test('openReplica needs voters if the transport does not know the nodes', async () => {
   const { join, ...rest } = new MemoryNetwork({ nodes: [1] }).node(1)
+
   const { configuredNodes, ...transport } = { join, ...rest }
   assert.type(configuredNodes, 'function')
+
   const disk = new MemoryDisk()
   const opening = openReplica({ machine: counter, group: 'voters', transport, storage: disk.open() })
   assert.match(await rejection(opening), /voters is missing, and this transport does not know/)
+
   await reopened(disk).close()
 })
 
 test('openReplica needs voters if the cluster has no node list', async () => {
   const disk = new MemoryDisk()
+
   const opening = open(new MemoryNetwork({ nodes: [1] }), [], { storage: disk.open() })
+
   assert.match(await rejection(opening), /voters is missing, and the cluster has no node list \(nodelist /)
+
   await reopened(disk).close()
 })
 
@@ -264,8 +286,11 @@ test('openReplica closes the storage if the node list cannot be read', async () 
     ...new MemoryNetwork({ nodes: [1] }).node(1),
     configuredNodes: () => Promise.reject(new Error('no daemon')),
   }
+
   const options = { machine: counter, group: 'voters', transport, storage: disk.open() }
+
   assert.match(String(await openReplica(options).catch(String)), /no daemon/)
+
   await reopened(disk).close()
 })
 
@@ -273,16 +298,19 @@ test('after the node list was edited, a replica keeps its voters and warns once.
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const disk = new MemoryDisk()
   const first = await open(network, [1], { storage: disk.open() })
+
   await first.submit.add(1)
   await first.close()
   const again = await open(network, [1, 2], { storage: disk.open() })
   const warnings = differences(again)
   await again.submit.add(1)
   assert.equal(again.status.voters.nodeids, [1])
+
   network.partition([[1], [2]])
   await waitUntil(() => again.status.members.length === 1, 'node 1 is alone')
   await again.submit.add(1)
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
+
   await again.close()
   const other = open(network, [1], { storage: disk.open(), policy: 'votequorum' })
   assert.match(await rejection(other), /has the policy majority, but this .* the policy votequorum/)
@@ -293,12 +321,15 @@ for (const voters of [undefined, [1, 2]]) {
     const network = new MemoryNetwork({ nodes: [1] })
     const disk = new MemoryDisk()
     const waiting = await open(network, [1, 2], { storage: disk.open(), voters })
+
     await waitUntil(() => waiting.status.obstacle !== null, 'node 1 waits for node 2')
     await waiting.close()
     const alone = await open(network, [1], { storage: disk.open(), voters: voters && [1] })
     const warnings = differences(alone)
     await alone.submit.add(1)
+
     assert.equal([alone.status.voters.nodeids, warnings], [[1], []])
+
     await alone.close()
   })
 }
@@ -307,11 +338,14 @@ test('a voter continues to vote after it was removed from the node list', async 
   const network = new MemoryNetwork({ nodes: [1] })
   const disk = new MemoryDisk()
   const first = await open(network, [1], { storage: disk.open() })
+
   await first.submit.add(1)
   await first.close()
   const again = await open(network, [2], { storage: disk.open() })
   await again.submit.add(1)
+
   assert.equal([again.status.role, again.status.voters.nodeids], ['voter', [1]])
+
   await again.close()
 })
 
@@ -322,10 +356,12 @@ test(
       const [first] = await Promise.all(
         [2, 3, 4].map((nodeid) => cluster.open(nodeid, { voters: [2, 3, 4] })),
       )
+
       await first?.submit.add(1)
       const added = await cluster.open(1, { voters: undefined })
       const warnings = differences(added)
       await added.ready()
+
       assert.equal([added.status.role, added.status.voters.nodeids], ['standby', [2, 3, 4]])
       assert.is(await added.read((state) => state.value), 1)
       assert.equal(warnings, [{ notice: 'voters-differ', voters: [2, 3, 4], configured: [1, 2, 3, 4] }])
@@ -341,8 +377,10 @@ test(
       const open = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
       const [first] = await Promise.all([open(1), open(2)])
       const warnings = differences(first)
+
       await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
       assert.is(first.status.primary, false)
+
       const last = await open(3)
       await Promise.all([first.submit.add(1), last.submit.add(1)])
       assert.equal([last.status.role, last.status.voters.nodeids, warnings], ['standby', [1, 2], []])

@@ -27,8 +27,10 @@ test(
   'a new batchCommandsMax applies from the next batch',
   alone(async (replica) => {
     assert.is(await entriesOfTen(replica), 1)
+
     replica.admin.tune({ limits: { batchCommandsMax: 2 } })
     assert.is(await entriesOfTen(replica), 5)
+
     replica.admin.tune({ limits: { batchCommandsMax: undefined } })
     assert.is(await entriesOfTen(replica), 1)
   }),
@@ -38,13 +40,17 @@ test(
   'commands that wait for room are sent when openCommandsMax is raised',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 2 } }))) as [CounterReplica]
+
     cluster.network.partition([[1], [2, 3]])
     const responses = Array.from({ length: 5 }, () => replica.submit.add(1))
     assert.is(replica.status.pending.waiting, 3)
+
     replica.admin.tune({ limits: { openCommandsMax: 4 } })
     assert.is(replica.status.pending.waiting, 1)
+
     replica.admin.tune({ limits: { openCommandsMax: 1 } })
     assert.is(replica.status.pending.waiting, 1)
+
     cluster.network.heal()
     assert.equal(await Promise.all(responses), [1, 2, 3, 4, 5])
   }),
@@ -54,10 +60,12 @@ test(
   'a lower noQuorumMs ends a wait that has already begun',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     cluster.network.partition([[1], [2, 3]])
     await waitUntil(() => !replica.status.primary, 'node 1 knows that it is alone')
     const read = failureOf(replica.read((state) => state.value))
     replica.admin.tune({ timeouts: { noQuorumMs: 1 } })
+
     assert.is(await read, 'NoQuorum')
   }),
 )
@@ -65,10 +73,13 @@ test(
 test('a batch always fits into one message of the transport', async () => {
   const transport = new MemoryNetwork({ nodes: [1], messageBytesMax: 10_000 }).node(1)
   const replica = await openReplica({ machine: counter, group: 'small', transport, voters: [1] })
+
   replica.admin.tune({ limits: { batchBytesMax: 1_000_000 } })
   const names = Array.from({ length: 40 }, (_, i) => `${i}`.repeat(400))
   await Promise.all(names.map((name) => replica.submit.register(name)))
+
   assert.equal(replica.state.names, names)
+
   await replica.close()
 })
 
@@ -76,9 +87,11 @@ test(
   'a lower unreadEventsMax applies to open streams of events',
   alone(async (replica) => {
     const events = replica.events()
+
     replica.admin.tune({ limits: { unreadEventsMax: 1 } })
     for (const name of ['a', 'b']) await replica.submit.register(name)
     await events.next()
+
     assert.match(String(await events.next().catch(String)), /1 events were not read in time/)
   }),
 )
@@ -87,6 +100,7 @@ test(
   '`tuned` lists the changed options, and is not published if there are none',
   alone(async (replica) => {
     const published: unknown[] = []
+
     replica.on('tuned', ({ changed, limits, timeouts }) =>
       published.push([changed, limits.batchCommandsMax, timeouts.tickMs]),
     )
@@ -95,6 +109,7 @@ test(
     replica.admin.tune({ limits: { batchCommandsMax: undefined } })
     replica.admin.tune({})
     await replica.submit.add(1)
+
     assert.equal(published, [
       [['limits.batchCommandsMax', 'timeouts.tickMs'], 7, 200],
       [['limits.batchCommandsMax'], 512, 200],
@@ -143,7 +158,9 @@ for (const [what, changes, message] of refusals) {
     alone((replica) => {
       const before = replica.admin.bounds
       const both = { timeouts: { stallMs: 7 }, ...(changes as Tunables) }
+
       const given = changes === null ? changes : both
+
       assert.throws(
         () => replica.admin.tune(given as Tunables),
         (error: QuorateError) => error.code === 'BadOption' && message.test(error.message),
@@ -157,7 +174,9 @@ test(
   'limits that depend on each other can be raised together',
   alone((replica) => {
     const openBytesMax = 2 ** 30
+
     assert.throws(() => replica.admin.tune({ limits: { openBytesMax } }), /queuedBytesMax must be at least/)
+
     replica.admin.tune({
       limits: { openBytesMax, queuedBytesMax: openBytesMax, backlogBytesMax: openBytesMax },
     })
@@ -187,6 +206,7 @@ test('a reducer that calls tune fails, and its error suggests ctx.emit', async (
       },
     },
   })
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica: { admin: { tune(changes: Tunables): void }; close(): Promise<void> } = await openReplica({
     machine,
@@ -194,10 +214,13 @@ test('a reducer that calls tune fails, and its error suggests ctx.emit', async (
     transport,
     voters: [1],
   })
+
   const { submit } = replica as unknown as { submit: { tune(): Promise<void> } }
   const error = await submit.tune().catch((thrown: unknown) => thrown)
+
   assert.instance(error, QuorateError)
   assert.match(String(error), /replica\.admin\.tune in a reducer .* Emit an event with ctx\.emit/)
+
   await replica.close()
 })
 

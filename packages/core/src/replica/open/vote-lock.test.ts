@@ -19,16 +19,19 @@ test(
   'a second voter on a node emits a warning that names the lock, and joins after the first was closed',
   onOneNode(async (cluster) => {
     const first = await cluster.open(1)
+
     await first.submit.add(5)
     const warned = once(process, 'warning')
     const second = cluster.open(1)
     const [warning] = await warned
+
     assert.is(warning.code, 'QUORATE_VOTE_HELD')
     assert.match(
       warning.message,
       /replica of 'test' on node 1: Another replica .* \(the in-memory vote lock of node 1/,
     )
     assert.is(first.status.members.length, 1)
+
     await first.close()
     await (await second).ready()
   }),
@@ -48,12 +51,14 @@ test(
   '`openReplica` can be aborted while it waits for the vote',
   onOneNode(async (cluster) => {
     assert.is(await failureOf(cluster.open(1, { signal: AbortSignal.abort() })), 'Aborted')
+
     const first = await cluster.open(1)
     const controller = new AbortController()
     const second = failureOf(cluster.open(1, { signal: controller.signal }))
     await sleep(10)
     controller.abort(new Error('the service ends'))
     assert.is(await second, 'Aborted')
+
     await first.close()
     await (await cluster.open(1)).ready()
   }),
@@ -63,10 +68,12 @@ test(
   'a replica that cannot be opened releases the vote',
   onOneNode(async (cluster) => {
     cluster.network.crashNode(1)
+
     assert.match(
       String(await cluster.open(1).catch((error: unknown) => error)),
       /The daemon of node 1 is down/,
     )
+
     cluster.network.restartNode(1)
     await (await cluster.open(1)).ready()
   }),
@@ -77,7 +84,9 @@ test(
   onOneNode(async (cluster) => {
     const controller = new AbortController()
     const replica = await cluster.open(1, { signal: controller.signal })
+
     controller.abort()
+
     assert.is(await replica.submit.add(1), 1)
   }),
 )
@@ -91,6 +100,7 @@ for (const { name, run } of voteLockContract(systemVoteLock, group)) test(name, 
 
 interface Holder {
   readonly child: ChildProcess
+
   /** Returns the next line of output, which starts with `waits` or `holds`. */
   line(): Promise<string>
 }
@@ -107,17 +117,22 @@ function open(groupName: string): Holder {
 
 test('a waiting process gets the vote of a killed process, but not that of a paused one', async () => {
   const first = open(`${group}-kill`)
+
   assert.is(await first.line(), 'holds')
+
   const second = open(`${group}-kill`)
   assert.match(
     await second.line(),
     new RegExp(`^waits for the abstract socket @quorate-vote/${group}-kill/1$`),
   )
+
   const next = second.line()
   first.child.kill('SIGSTOP')
   assert.is(await Promise.race([next, sleep(600, 'still waits')]), 'still waits')
+
   first.child.kill('SIGKILL')
   assert.is(await next, 'holds')
+
   second.child.kill('SIGKILL')
   await Promise.all(
     [first, second].map(({ child }) => child.exitCode ?? child.signalCode ?? once(child, 'exit')),
@@ -126,19 +141,25 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
 
 test('the socket has the same address on all versions of Node', async () => {
   const held = await systemVoteLock.take({ group: `${group}-address`, nodeid: 1 }, { waiting() {} })
+
   // The kernel shows each NUL as `@`. Some versions accept only the first, and others add more to a shorter
   // name.
   const address = `@quorate-vote/${group}-address/1`.padEnd(108)
+
   assert.ok(readFileSync('/proc/net/unix', 'latin1').includes(` ${address}\n`))
+
   await held.release()
 })
 
 test('a waiting process gets a vote that another process releases', async () => {
   const held = await systemVoteLock.take({ group: `${group}-close`, nodeid: 1 }, { waiting() {} })
+
   const other = open(`${group}-close`)
   assert.match(await other.line(), /^waits for/)
+
   await held.release()
   assert.is(await other.line(), 'holds')
+
   other.child.kill('SIGKILL')
   await once(other.child, 'exit')
 })

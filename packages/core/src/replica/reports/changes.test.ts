@@ -57,7 +57,9 @@ async function play(
       guard: false,
       timeouts: { noQuorumMs: 120_000 },
     })
+
   const replicas = await Promise.all([open(1), open(2), open(3)])
+
   try {
     await Promise.all(replicas.map((replica) => replica.ready()))
     await test(replicas, network)
@@ -84,6 +86,7 @@ test('each entry that was added, changed or removed is reported in the order of 
     await other.submit.remove('old')
     await replica.read(() => {})
     assert.equal(heard, ['a - 1', 'b - 2', 'c - 3', 'b 2 5', 'old 1 -'])
+
     end()
     await replica.submit.remove('a')
     assert.is(heard.length, 5)
@@ -99,8 +102,10 @@ test('a listener that ends its subscription receives no further change, not even
         end()
       },
     )
+
     await replica.submit.put({ a: 1, b: 2 })
     await replica.submit.touch()
+
     assert.equal(heard, ['a - 1'])
   }))
 
@@ -111,6 +116,7 @@ test('a missing table counts as empty, and a value that is not a table is refuse
       () => assert.unreachable(),
     )
     await replica.submit.touch()
+
     assert.throws(
       () => replica.changes((({ n }: { n: number }) => n) as never, () => {}),
       /select must return a table .*got 1\)/,
@@ -139,6 +145,7 @@ test('a replica that receives a snapshot reports the differences from its previo
       const current = third.once('current')
       network.heal()
       assert.ok(((await current).snapshot ?? 0) > 0, 'it has received a snapshot')
+
       await waitUntil(() => heard.length >= 3, 'all changes')
       assert.equal(heard, ['added - 1', 'changed 1 2', 'removed 1 -'])
     },
@@ -158,12 +165,14 @@ test('a replica that diverged and starts over reports only the table entries tha
         ({ items }) => items,
         (change) => heard.push(text(change)),
       )
-      const [diverged, current] = [third.once('diverged'), third.once('current')]
+      const diverged = third.once('diverged')
+      const current = third.once('current')
       network.reform([1, 2, 3])
       await diverged
       await current
       await third.submit.put({ last: 1 })
       await waitUntil(() => heard.length > 1, 'the changes')
+
       assert.equal(heard, ['wrong 2 1', 'last - 1'])
     },
     { chunkBytesMax: 1000 },

@@ -45,17 +45,20 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
     const published = record(replica)
+
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
     cluster.network.heal()
     await replica.once('quorum')
     await waitUntil(() => published.at(-1) === 'quorum', 'all is published')
+
     // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again.
     const once = published.filter((each, place) =>
       each.startsWith('view')
         ? each !== lastView(published.slice(0, place))
         : each !== 'no-quorum' || published.indexOf(each) === place,
     )
+
     assert.equal(once, ['view 1', 'no-quorum', 'view 1,2,3', 'quorum'])
   }),
 )
@@ -65,9 +68,11 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
     const published: unknown[] = []
+
     for (const name of [...names, 'view', 'tuned'] as const) {
       replica.on(name, (event) => published.push(event))
     }
+
     replica.admin.tune({ limits: { batchCommandsMax: 7 } })
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
@@ -75,6 +80,7 @@ test(
     await replica.once('quorum')
     published.push(replica.status)
     assert.equal(JSON.parse(JSON.stringify(published)), published)
+
     await replica.close()
     const { ended } = JSON.parse(JSON.stringify(replica.status))
     assert.equal(ended, { name: 'QuorateError', code: 'Closed', message: replica.status.ended?.message })
@@ -86,7 +92,9 @@ test(
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
     const published = record(replica)
+
     await replica.once('current')
+
     assert.equal(published.slice(-2), ['quorum', 'current'])
   }),
 )
@@ -100,6 +108,7 @@ test(
       (state) => state.value,
       (value, before) => heard.push([before, value]),
     )
+
     await other.submit.add(3)
     await other.submit.register('not selected')
     await other.submit.add(4)
@@ -108,6 +117,7 @@ test(
       [0, 3],
       [3, 7],
     ])
+
     end()
     await replica.submit.add(1)
     assert.is(heard.length, 2)
@@ -120,13 +130,16 @@ test(
     const [replica] = (await cluster.openAll()) as Three
     const heard: unknown[] = []
     const even = (a: number, b: number) => a % 2 === b % 2
+
     replica.subscribe(
       (state) => state.value,
       (value) => heard.push(value),
       even,
     )
+
     for (let i = 0; i < 4; i++) await replica.submit.add(i)
     await replica.read(() => {})
+
     assert.equal(heard, [1, 6])
   }),
 )
@@ -136,19 +149,25 @@ test(
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
     const streams = [first, second].map((replica) => replica.events())
+
     for (const name of ['a', 'b']) await first.submit.register(name)
     assert.is(await first.submit.register('b').catch((error: Error) => error.message), 'b is taken')
+
     await second.read(() => {})
     await Promise.all([first.close(), second.close()])
+
     for (const stream of streams) {
       const events: Emitted[] = []
+
       for await (const emitted of stream) events.push(emitted)
+
       assert.equal(
         events.map(({ event }) => event),
         [{ registered: 'a' }, { registered: 'b' }],
       )
       assert.ok((events[0]?.index ?? 0) < (events[1]?.index ?? 0))
     }
+
     assert.equal(await first.events().next(), { done: true, value: undefined })
   }),
 )
@@ -158,7 +177,9 @@ test(
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1, { limits: { unreadEventsMax: 2 } })
     const events = replica.events()
+
     for (const name of ['a', 'b', 'c', 'd']) await replica.submit.register(name)
+
     assert.equal((await events.next()).value?.event, { registered: 'a' })
     assert.equal((await events.next()).value?.event, { registered: 'b' })
     assert.is(await failureOf(events.next()), 'Overloaded')
@@ -172,12 +193,15 @@ test(
     const waiting = replica.events()
     const next = waiting.next()
     const unread = replica.events()
+
     await Promise.all([waiting.return?.(), unread.return?.()])
     assert.equal(await next, { done: true, value: undefined })
+
     await replica.submit.register('a')
     for (const stream of [waiting, unread]) {
       assert.equal(await stream.next(), { done: true, value: undefined })
     }
+
     for (const stream of [replica.events(), replica.events()]) {
       const two = [stream.next(), stream.next()]
       for (const name of ['x', 'y']) await replica.submit.register(`${name}${replica.state.names.length}`)
@@ -193,6 +217,7 @@ test(
   'a replica that returns with an empty state does not emit the events that it missed',
   onCluster(async (cluster) => {
     const [first, , third] = (await cluster.openAll()) as Three
+
     await first.submit.register('before')
     await third.close()
     await first.submit.register('meanwhile')
@@ -200,6 +225,7 @@ test(
     const next = again.events().next()
     await again.ready()
     await first.submit.register('now')
+
     assert.equal((await next).value?.event, { registered: 'now' })
   }),
 )
@@ -210,8 +236,10 @@ test(
     const replica = await cluster.open(1)
     const controller = new AbortController()
     const waiting = failureOf(replica.once('stopped', { signal: controller.signal }))
+
     controller.abort()
     assert.is(await waiting, 'Aborted')
+
     const early = replica.once('stopped', { signal: AbortSignal.abort() })
     assert.is(await failureOf(early), 'Aborted unapplied')
   }),
@@ -221,6 +249,7 @@ test(
   'if a listener throws, the others still receive the event, unless they were removed',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
+
     await replica.ready()
     const { thrown, end } = noteUncaught()
     const heard: string[] = []
@@ -233,6 +262,7 @@ test(
     cluster.network.reform([1])
     await waitUntil(() => heard.length > 0 && thrown.length > 0, 'both listeners were called')
     end()
+
     assert.is(String(thrown[0]), 'Error: of a listener')
     assert.not(heard.includes('ended'))
   }),
@@ -242,6 +272,7 @@ test(
   'a subscription that throws disturbs neither the replica nor other subscriptions',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
+
     await replica.ready()
     const { thrown, end } = noteUncaught()
     let selections = 0
@@ -252,17 +283,20 @@ test(
       },
       () => {},
     )
+
     replica.subscribe(
       (state) => state.value,
       () => {
         throw new Error('of a listener')
       },
     )
+
     replica.subscribe(
       (state) => state.value,
       (value) => heard.push(value),
     )
     assert.is(await replica.submit.add(1), 1)
+
     await waitUntil(() => thrown.length === 2, 'both errors are thrown')
     end()
     assert.equal(thrown.map(String).sort(), ['Error: of a listener', 'Error: of a selector'])
@@ -276,10 +310,12 @@ test(
     const published: unknown[] = []
     const note = (message: unknown) => published.push(message)
     const quorum = channel('quorate:quorum')
+
     quorum.subscribe(note)
     const replica = await cluster.open(1)
     await replica.ready()
     quorum.unsubscribe(note)
+
     assert.equal(published, [{ group: 'test', nodeid: 1 }])
   }),
 )
@@ -291,9 +327,11 @@ test(
     const published: unknown[] = []
     const note = (message: unknown) => published.push(message)
     const warning = channel('quorate:warning')
+
     warning.subscribe(note)
     replica.admin.reportFenced(2)
     warning.unsubscribe(note)
+
     assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-rejected', fenced: 2 }])
   }),
 )

@@ -25,6 +25,7 @@ function checkStates({ history, state }: CounterReplica): number {
     is(history.at(entry.index), entry.state)
     if (entry.index > history.first) value -= entry.records.reduce((sum, record) => sum + added(record), 0)
   }
+
   return value
 }
 
@@ -38,11 +39,14 @@ test(
     const disk = new MemoryDisk()
     const limits = { logBytesMax: 2000 }
     const replica = await cluster.open(1, { history, limits, storage: disk.open() })
+
     await add(replica, 100)
     is(checkStates(replica), 0)
+
     const before = replica.history.at(replica.history.last - 1)
     await replica.close()
     equal(replica.history.at(replica.history.last - 1), before)
+
     const again = await cluster.open(1, { history, limits, storage: disk.open() })
     ok(again.history.first > 10 && again.history.first < again.history.last)
     ok(checkStates(again) > 0)
@@ -55,6 +59,7 @@ test(
   onCluster(async (cluster) => {
     const limits = { retainedEntriesMax: 1, retainedBytesMax: 1 }
     const [first, , third] = (await cluster.openAll(() => ({ history, limits }))) as CounterReplica[]
+
     await add(first as CounterReplica, 5)
     await third?.read(() => {})
     cluster.network.partition([[1, 2], [3]])
@@ -64,6 +69,7 @@ test(
     cluster.network.heal()
     const { snapshot } = (await current) ?? {}
     is(third?.history.first, snapshot)
+
     await third?.submit.add(7)
     ok(checkStates(third as CounterReplica) > 400, 'the first state is that of the snapshot')
     is(checkStates(first as CounterReplica), 0)
@@ -74,6 +80,7 @@ test(
   'a replica that adopts a forced log no longer shows the records of its old log',
   onCluster(async (cluster) => {
     const [survivor, second] = (await cluster.openAll(() => ({ history }))) as CounterReplica[]
+
     await survivor?.submit.add(1)
     const batches: HistoryBatch[] = []
     second?.history.follow((batch) => batches.push(batch))
@@ -83,10 +90,12 @@ test(
     survivor?.admin.force({ missing: [2, 3], voters: [1] })
     await survivor?.submit.add(10)
     ok(batches.length > 0 && batches.every(({ restarted }) => !restarted))
+
     cluster.network.heal()
     await waitUntil(() => second?.state.value === 11, 'node 2 has the forced log')
     is(checkStates(second as CounterReplica), 0)
     is(batches.filter(({ restarted }) => restarted).length, 1)
+
     const inputs = [...(second as CounterReplica).history.entries()].flatMap(({ records }) =>
       records.map(added),
     )
@@ -98,6 +107,7 @@ test(
   'a reader receives all new entries at once when it is ready, and learns how many were dropped',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1, { history: { entriesMax: 16 } })
+
     await replica.ready()
     const batches: (readonly [entries: number, missed: number])[] = []
     let release = (): void => {}
@@ -108,6 +118,7 @@ test(
         release = resolve
       })
     })
+
     await add(replica, 11)
     release()
     await waitUntil(() => batches.length === 2, 'the second batch')
@@ -115,12 +126,14 @@ test(
       [1, 0],
       [10, 0],
     ])
+
     await add(replica, 40)
     release()
     await waitUntil(() => batches.length === 3, 'the third batch')
     const [entries, missed] = batches[2] ?? [0, 0]
     ok(entries >= 14 && entries <= 16)
     is(entries + missed, 40)
+
     stop()
     release()
     await add(replica, 1)
@@ -132,6 +145,7 @@ test(
   'a reader that has ended is freed, even if no further entry is applied',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1, { history })
+
     await replica.ready()
     const follow = (ends: boolean): WeakRef<object> => {
       const listener = (): void => {}
@@ -139,9 +153,12 @@ test(
       if (ends) queueMicrotask(stop)
       return new WeakRef(listener)
     }
-    const [ended, open] = [follow(true), follow(false)]
+
+    const ended = follow(true)
+    const open = follow(false)
     await turn()
     collectGarbage()
+
     equal([ended.deref() === undefined, open.deref() === undefined], [true, false])
   }),
 )

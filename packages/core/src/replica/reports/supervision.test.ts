@@ -31,23 +31,28 @@ function watchedDisk() {
       }
     },
   }
+
   const storage: LoopStorage = { stored: null, write: (_, done) => void ends.push(done) }
   const watch = new DiskWatch(
     clock,
     ({ forMs }) => warnings.push(forMs),
     (error) => failures.push(error),
   )
+
   watch.instrument(storage)
   const pass = (ms: number): void => {
     const endMs = nowMs + ms
+
     while (timer !== null && timer.atMs <= endMs) {
       const { atMs, fire } = timer
       timer = null
       nowMs = atMs
       fire()
     }
+
     nowMs = endMs
   }
+
   return {
     watch,
     warnings,
@@ -61,13 +66,16 @@ function watchedDisk() {
 
 test('a silent disk is reported once, and again if it finishes a write and then falls silent', () => {
   const { warnings, pass, write, end } = watchedDisk()
+
   write()
   write()
   pass(silentMs - 1)
   assert.equal(warnings, [])
+
   pass(10 * silentMs)
   // A second check confirms the silence after 100 ms.
   assert.equal(warnings, [silentMs + 100])
+
   end()
   pass(3 * silentMs)
   assert.is(warnings.length, 2)
@@ -75,32 +83,40 @@ test('a silent disk is reported once, and again if it finishes a write and then 
 
 test('a disk that is busy is not reported', () => {
   const { warnings, pass, write, end } = watchedDisk()
+
   for (let i = 0; i < 20; i++) {
     write()
     if (i > 0) end()
     pass(silentMs / 2)
   }
+
   assert.equal(warnings, [])
 })
 
 test('an idle replica makes empty writes, and reports their errors', () => {
   const { watch, warnings, failures, ends, pass, end } = watchedDisk()
+
   watch.start()
+
   for (let count = 1; count <= 3; count++) {
     pass(silentMs)
     assert.is(ends.length, 1)
     end()
   }
+
   pass(silentMs)
   end(new Error('The directory is gone.'))
+
   assert.equal([warnings.length, failures.length], [0, 1])
 })
 
 test('after end(), a silent disk is not reported', () => {
   const { watch, warnings, ends, pass, write } = watchedDisk()
+
   write()
   watch.close()
   pass(10 * silentMs)
+
   assert.equal([warnings.length, ends.length], [0, 1])
 })
 
@@ -112,6 +128,7 @@ const consumer = (queued: number, pid = 7): Consumer => ({ pid, name: 'service',
 class WatchedNode {
   /** Delay of the running timer. */
   delayMs: number | null = null
+
   readonly warnings: SlowConsumer[] = []
   readonly watch: ConsumerWatch
   respond: () => Promise<readonly Consumer[]> = async () => []
@@ -129,12 +146,14 @@ class WatchedNode {
         }
       },
     }
+
     this.watch = new ConsumerWatch(
       hasConsumers ? { consumers: () => this.respond() } : {},
       clock,
       source,
       (warning) => this.warnings.push(warning),
     )
+
     this.watch.start()
   }
 
@@ -149,11 +168,13 @@ class WatchedNode {
       await this.fire()
       slow.push(this.watch.slowConsumers.length > 0)
     }
+
     return slow
   }
 
   async fire(): Promise<void> {
     assert.is.not(this.delayMs, null, 'no timer runs')
+
     this.delayMs = null
     this.#fire()
     await turn()
@@ -162,12 +183,16 @@ class WatchedNode {
 
 test('a slow consumer is reported once, and listed until it has recovered', async () => {
   const node = new WatchedNode()
+
   await node.check(1, 2)
   assert.equal([node.warnings, node.watch.slowConsumers], [[], []])
+
   await node.check(3, 4)
   assert.equal(node.watch.slowConsumers, [consumer(queuedMax + 4)])
+
   await node.check(0)
   assert.equal(node.watch.slowConsumers, [])
+
   await node.check(1, 2, 9)
   assert.equal(
     node.warnings.map(({ queued }) => queued),
@@ -177,7 +202,9 @@ test('a slow consumer is reported once, and listed until it has recovered', asyn
 
 test('the next check waits for the answer to the last one', async () => {
   const node = new WatchedNode()
+
   assert.is(node.delayMs, checkEveryMs)
+
   let onResponse = (_: readonly Consumer[]): void => {}
   node.respond = () =>
     new Promise((resolve) => {
@@ -185,6 +212,7 @@ test('the next check waits for the answer to the last one', async () => {
     })
   await node.fire()
   assert.is(node.delayMs, null)
+
   onResponse([])
   await turn()
   assert.is(node.delayMs, checkEveryMs)
@@ -193,24 +221,30 @@ test('the next check waits for the answer to the last one', async () => {
 test('the first check that fails is reported, and the next check comes later than usual', async () => {
   const heard: unknown[] = []
   const listen = (message: unknown): unknown => heard.push(message)
+
   subscribe('quorate:consumers-unknown', listen)
   const node = new WatchedNode()
   const error = new Error('no such map')
   await node.check(1, 2, 3)
+
   for (const _ of [1, 2]) {
     node.respond = () => Promise.reject(error)
     await node.fire()
     assert.is(node.delayMs, retryAfterMs)
   }
+
   assert.equal(heard, [{ ...source, error }])
   assert.equal(node.watch.slowConsumers, [])
+
   await node.check(1, 2, 3)
   assert.is(node.warnings.length, 2)
+
   unsubscribe('quorate:consumers-unknown', listen)
 })
 
 test('after end(), the answer to a check is ignored', async () => {
   const node = new WatchedNode()
+
   await node.check(1, 2)
   node.respond = async () => {
     node.watch.close()
@@ -218,6 +252,7 @@ test('after end(), the answer to a check is ignored', async () => {
   }
   await node.fire()
   assert.equal([node.warnings, node.delayMs], [[], null])
+
   const other = new WatchedNode()
   other.watch.close()
   assert.is(other.delayMs, null)
@@ -261,11 +296,14 @@ for (const [what, beyond, slow] of queues) {
 
 test('each process is judged separately, and forgotten when it has ended', async () => {
   const node = new WatchedNode()
+
   for (const growth of [1, 2, 3]) {
     node.respond = async () => [consumer(queuedMax + growth), consumer(queuedMax + 1, 8)]
     await node.fire()
   }
+
   assert.equal(node.watch.slowConsumers, [consumer(queuedMax + 3)])
+
   node.respond = async () => []
   await node.fire()
   assert.equal(node.watch.slowConsumers, [])
@@ -273,7 +311,9 @@ test('each process is judged separately, and forgotten when it has ended', async
 
 test('the warning names the process and its queue, and says what to do', async () => {
   const node = new WatchedNode()
+
   await node.check(1, 2, 234)
+
   const [{ notice, text, ...rest }] = node.warnings as [SlowConsumer]
   assert.is(notice, 'slow-consumer')
   assert.equal(rest, consumer(1234))
@@ -289,6 +329,7 @@ function notedAt(...timesMs: number[]): boolean[] {
   let nowMs = 0
   const clock: Clock = { monotonicMs: () => nowMs, wallMs: () => 0, setTimer: () => () => {} }
   const divergences = new Divergences(clock)
+
   return timesMs.map((timeMs) => {
     nowMs = timeMs
     divergences.record()

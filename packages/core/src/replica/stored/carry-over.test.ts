@@ -22,6 +22,7 @@ test('after an edit, a setting takes the new default, unless somebody has set a 
     voters: [1],
     transport,
   })
+
   await replica.part('part').submit.$settings({ kept: 1, rejected: 50 })
   const edited = createMachine(z.int().max(9).default(5))
   const reported: string[] = []
@@ -29,6 +30,7 @@ test('after an edit, a setting takes the new default, unless somebody has set a 
   replicated.restore(
     await carryOver(edited, await replica.admin.capture(), ({ name }) => reported.push(name)),
   )
+
   equal(
     [replicated.state.part.settings, reported],
     [{ kept: 1, rejected: 5, untouched: 5 }, ['part.rejected']],

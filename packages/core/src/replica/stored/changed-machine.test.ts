@@ -66,6 +66,7 @@ class Group {
     const storage = 'storage' in options ? undefined : this.disk(nodeid).open()
     const transport = this.#network.node(nodeid)
     const timeouts = { noQuorumMs: 120_000, ...options.timeouts }
+
     return openReplica({
       machine,
       group: 'shop',
@@ -92,14 +93,17 @@ async function rejection(opening: Promise<{ close(): Promise<void> }>): Promise<
     (replica) => replica.close(),
     (thrown: unknown) => thrown,
   )
+
   assert.instance(error, QuorateError)
   assert.is((error as QuorateError).code, 'MachineChanged')
+
   return (error as QuorateError).message
 }
 
 test('after a clean stop, no replica of a young group opens with a changed reducer, and nothing is lost', async () => {
   const group = new Group([1, 2, 3])
   await Promise.all((await group.sellThree()).map((replica) => replica.close()))
+
   for (const nodeid of [1, 2, 3]) {
     assert.match(await rejection(group.open(nodeid, dearer)), /make the change in version 2/)
     await using replica = await group.open(nodeid, shop)
@@ -110,10 +114,13 @@ test('after a clean stop, no replica of a young group opens with a changed reduc
 test('a node-by-node restart stops at the first node, and the others continue', async () => {
   const group = new Group([1, 2, 3])
   const [first, ...others] = await group.sellThree()
+
   await first.close()
   await rejection(group.open(1, dearer))
   await others[0]?.submit.buy()
+
   assert.is(await others[1]?.read(({ cash }) => cash), 400)
+
   await Promise.all(others.map((replica) => replica.close()))
 })
 
@@ -130,6 +137,7 @@ test('an idle replica stores its digest, so the check also holds after a crash',
         done(error)
       }),
   }
+
   const [replica] = await group.sellThree({ storage: watched })
   await waitUntil(() => storedIndex === replica.status.applied, 'the digest is stored')
   group.disk(1).crash()
@@ -146,6 +154,7 @@ test('acceptHistory accepts the change that the error names, and no other', asyn
     await using replica = await group.open(1, dearer, options)
     assert.is(await replica.read(({ cash }) => cash), 240)
   }
+
   await rejection(group.open(1, shop, { acceptHistory }))
 })
 
@@ -180,8 +189,11 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
 
 async function changeStoredDigest(disk: MemoryDisk, change: Partial<StoredDigest>): Promise<void> {
   const storage = disk.open()
+
   const { record } = (await storage.load()) as Stored
+
   assert.ok(record.digest)
+
   const digest = { ...record.digest, ...change }
   await new Promise((done) => storage.write({ record: { ...record, digest } }, done))
   await storage.close()
@@ -189,18 +201,23 @@ async function changeStoredDigest(disk: MemoryDisk, change: Partial<StoredDigest
 
 test('a digest in the format of another release does not keep a replica from opening', async () => {
   const group = new Group([1])
+
   await (await group.sellThree())[0].close()
   await changeStoredDigest(group.disk(1), { format: digestFormat + 1, digest: 1 })
   await using replica = await group.open(1, shop)
+
   assert.is(replica.state.cash, 300)
 })
 
 test('the error names the versions of Node.js if they differ, which alone is no error', async () => {
   const group = new Group([1])
+
   await (await group.sellThree())[0].close()
   assert.not.match(await rejection(group.open(1, dearer)), 'Node.js')
+
   await changeStoredDigest(group.disk(1), { nodeVersion: 'v18.0.0' })
   assert.match(await rejection(group.open(1, dearer)), `from v18.0.0 to ${process.version}`)
+
   await (await group.open(1, shop)).close()
 })
 
@@ -226,6 +243,7 @@ for (const [machine, difference] of changes) {
   test(`a program that ${difference} does not open the storage, also as a part or as 'previous'`, async () => {
     const asPart = (part: Machine) => combine({ name: 'all', version: 1, parts: { shop: part } })
     const next = defineMachine({ ...base, version: 2, previous: machine as typeof shop })
+
     for (const [before, after, expected] of [
       [shop, machine, difference],
       [shop, next, difference],
@@ -237,8 +255,10 @@ for (const [machine, difference] of changes) {
     ] as const) {
       const group = new Group([1])
       const replica = await group.open<Machine>(1, before)
+
       await replica.ready()
       await replica.close()
+
       assert.match(await rejection(group.open(1, after)), expected)
     }
   })
@@ -247,21 +267,26 @@ for (const [machine, difference] of changes) {
 test('the names are also checked if the log has no VIEW entry any more', async () => {
   const group = new Group([1])
   const [replica] = await group.sellThree({ limits: { retainedEntriesMax: 1 }, timeouts: { snapshotMs: 1 } })
+
   await waitUntil(() => (replica.status.stored?.snapshot ?? 0) > 1, 'a snapshot is stored')
   await replica.close()
+
   assert.match(await rejection(group.open(1, withRefund)), "adds command 'refund'")
 })
 
 test('a coordinator without storage that has another command is left out, and the group continues', async () => {
   const group = new Group([1, 2, 3])
   const [first, ...others] = await group.sellThree()
+
   await first.close()
   await using changed = await group.open(1, withRefund, { storage: undefined })
   const refund = changed.submit.refund().catch((error: QuorateError) => error.outcome)
   const { obstacle } = await changed.once('no-quorum')
   assert.match(describeObstacle(obstacle as Obstacle), "version 1 on node 1 adds command 'refund'")
+
   await others[0]?.submit.buy()
   assert.is(await others[1]?.read(({ seats }) => seats), 4)
+
   await Promise.all([changed, ...others].map((replica) => replica.close()))
   assert.is(await refund, 'unapplied')
 })

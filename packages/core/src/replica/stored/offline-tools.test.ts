@@ -45,6 +45,7 @@ const stored: Stored = {
 
 test('a new group takes the whole log as committed, and has no epoch', () => {
   const { owner, record } = newGroup(stored)
+
   assert.equal(owner, stored.owner)
   assert.equal([record.blank, record.certain, record.commit], [false, 3, 3])
   assert.equal(record.voters, stored.record.voters)
@@ -55,7 +56,10 @@ test('a new group takes the whole log as committed, and has no epoch', () => {
 })
 
 test('two groups from one storage have different ids', () => {
-  const [a, b] = [newGroup(stored).record, newGroup(stored).record]
+  const a = newGroup(stored).record
+
+  const b = newGroup(stored).record
+
   assert.is.not(a.group?.random, b.group?.random)
   assert.is.not(a.storeId, b.storeId)
 })
@@ -75,6 +79,7 @@ test('a new group can have another name, node, voters and policy', () => {
     voters: [6, 4],
     policy: 'votequorum',
   })
+
   assert.equal(owner, { group: 'new', nodeid: 6, machine: 'machine' })
   assert.equal(record.voters, { nodeids: [4, 6], policy: 'votequorum' })
 })
@@ -98,10 +103,12 @@ test('newGroup refuses an empty log', () => {
 
 test('upTo removes the entries after an index', () => {
   const cut = upTo(stored, 1)
+
   assert.equal(cut.entries, stored.entries.slice(0, 1))
   assert.equal([cut.record.certain, cut.record.commit], [1, 1])
   assert.equal(upTo(stored, 3), stored)
   assert.throws(() => upTo(stored, 4), /index 4 is beyond the log: its last entry is 3/)
+
   const snapshot = { index: 2, chain: emptyChain, chunks: [] }
   assert.throws(() => upTo({ ...stored, snapshot }, 1), /index 1 is too old: the oldest state available is 2/)
   assert.is(upTo({ ...stored, snapshot }, 2).entries.length, 2)

@@ -69,7 +69,8 @@ async function loadedFrom(disk: MemoryDisk): Promise<LoadedState> {
 
 /** Counts the turns of the event loop that start before `work` ends. */
 async function turnsDuring(work: Promise<unknown>): Promise<number> {
-  let [turns, ended] = [0, false]
+  let turns = 0
+  let ended = false
   const count = (): void => {
     turns += 1
     if (!ended) setImmediate(count)
@@ -84,6 +85,7 @@ test('openReplica applies the committed entries before it joins', async () => {
   const disk = await usedDisk(50)
   const transport = network()
   let appliedAtJoin = 0
+
   applied = 0
   await using replica = await open(disk, {
     nodeid: () => transport.nodeid(),
@@ -92,6 +94,7 @@ test('openReplica applies the committed entries before it joins', async () => {
       return transport.join(group, listener)
     },
   })
+
   assert.is(appliedAtJoin, 50)
   assert.is(await replica.read(({ value }) => value), 50)
   assert.is(applied, 50)
@@ -99,12 +102,15 @@ test('openReplica applies the committed entries before it joins', async () => {
 
 test('other work gets turns of the event loop while stored entries are applied', async () => {
   const stored = await loadedFrom(await usedDisk(200))
+
   // A replay pauses every 50 ms. By this clock, each entry takes 5 ms. The test allows 12 entries between two
   // pauses.
   let nowMs = 0
   const slow: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 5) }
+
   const turns = await turnsDuring(replay(new ReplicatedState(machine), stored, slow))
   assert.ok(turns >= 200 / 12, `${turns} turns`)
+
   const quick: Clock = { ...systemClock, stopwatchMs: () => 0 }
   assert.ok((await turnsDuring(replay(new ReplicatedState(machine), stored, quick))) <= 2)
 })
@@ -114,16 +120,19 @@ test('a replay applies only committed entries, and takes a digest at each VIEW e
   const { entries } = stored
   const commit = stored.record.commit - 5
   const replicated = new ReplicatedState(machine)
+
   const { bytes, digests } = await replay(
     replicated,
     { ...stored, record: { ...stored.record, commit } },
     systemClock,
   )
+
   assert.is(replicated.index, commit)
   assert.is(
     bytes,
     entries.slice(0, commit).reduce((sum, { payload }) => sum + payload.length, 0),
   )
+
   const views = entries.flatMap(({ body }, place) => (body.type === 'view' ? [place + 1] : []))
   assert.equal(
     digests.map(({ index }) => index),
@@ -136,6 +145,7 @@ test('the signal ends a replay, and the storage is closed', async () => {
   const { signal, abort } = abortable()
   let nowMs = 0
   const clock: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 20) }
+
   applied = 0
   setImmediate(abort)
   const storage = disk.open()
@@ -143,6 +153,7 @@ test('the signal ends a replay, and the storage is closed', async () => {
   const message = await openReplica(options).then(() => 'opened', String)
   assert.match(message, /signal fired while the stored log was applied/)
   assert.ok(applied < 50, `${applied} commands were applied`)
+
   await using again = await open(disk, network())
   assert.is(await again.read(({ value }) => value), 50)
 })
@@ -154,8 +165,10 @@ function abortable(): { readonly signal: AbortSignal; readonly abort: () => void
 
 test('replayed entries count towards the next snapshot, and their events are not emitted again', async () => {
   const disk = await usedDisk(30)
+
   await using replica = await open(disk, network())
   assert.ok((replica.status.stored?.logBytes ?? 0) > 30 * 10)
+
   await replica.ready()
   const events = replica.events()
   await replica.submit.add(9)
@@ -200,7 +213,9 @@ async function denialOf(opening: Promise<CounterReplica>): Promise<string> {
 
 test('a storage can be opened again by its replica', async () => {
   const disk = await ownedDisk()
+
   assert.equal((await content(disk))?.owner, { group: 'owned', nodeid: 1, machine: 'counter' })
+
   await using replica = await openAs(disk)
   assert.is(await replica.read(({ value }) => value), 5)
 })
@@ -234,9 +249,11 @@ for (const [what, change] of gaps) {
     const disk = await ownedDisk()
     const transport = new MemoryNetwork({ nodes: [1] }).node(1)
     const storage = changed(disk, change)
+
     const message = await denialOf(
       openReplica({ machine: counter, group: 'owned', transport, voters: [1], storage }),
     )
+
     assert.match(message, /^Malformed The storage has the state at index 0.*is damaged/)
   })
 }
@@ -255,7 +272,9 @@ for (const [what, identity, expected] of wrongReplicas) {
   test(`a replica of ${what} cannot open the storage, and does not change it`, async () => {
     const disk = await ownedDisk()
     const before = await content(disk)
+
     const message = await denialOf(openAs(disk, identity))
+
     assert.match(
       message,
       /^BadOption openReplica: the storage belongs to the replica of group 'owned' on node 1/,
@@ -285,6 +304,7 @@ function viewEntry(protocol: number, machine: number): Entry {
     guard: true,
     versions: { protocol, machine, names: listNames(counter) },
   }
+
   const payload = encodeBody(body)
   return { body, payload, chain: chainAfter(emptyChain, payload) }
 }
@@ -305,6 +325,7 @@ async function resultOfOpeningAfter(...writes: StorageWrite[]): Promise<string> 
   await before.close()
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { machine: counter, group: owner.group, transport, voters: [1], storage: disk.open() }
+
   try {
     await using replica = await openReplica(options)
     return replica.status.group
@@ -333,7 +354,9 @@ test('openReplica refuses a newer protocol version in the log', async () => {
 test('openReplica refuses a newer protocol version in the snapshot', async () => {
   const entry = viewEntry(2, 1)
   const replicated = new ReplicatedState(counter)
+
   replicated.apply(1, entry.body, 0 as Incarnation)
+
   const record = { ...emptyRecord, voters, commit: 1, certain: 1 }
   const snapshot = { index: 1, chain: entry.chain }
   const writes = [{ chunk: { offset: 0, bytes: replicated.snapshot() } }, { snapshot, forget: 1 }]
@@ -346,7 +369,9 @@ test('openReplica refuses a newer protocol version in the snapshot', async () =>
 test('openReplica refuses an unknown type of entry that is not committed', async () => {
   const payload = pack([9, 1])
   const view = viewEntry(1, 1)
+
   const unknown = new StoredEntry(payload, chainAfter(view.chain, payload))
+
   assert.match(await resultOfOpening(view, unknown), /^Malformed: .*an entry that this build cannot read/)
 })
 
