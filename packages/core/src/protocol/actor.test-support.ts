@@ -30,14 +30,14 @@ export class Actor {
   /** If true, the process remains a member but does nothing. */
   hung = false
 
-  /** If true, the process hangs when it begins a trial migration. */
+  /** If true, the process hangs when it starts a trial migration. */
   hangsInTrial = false
 
   trials = 0
   readonly notices: Notice[] = []
   readonly readable: number[] = []
 
-  /** The machine's state (a list of words) when a read was last answered. */
+  /** The machine's state (a list of words) when a read was last served. */
   wordsRead: readonly string[] = []
 
   readonly expired: number[] = []
@@ -79,9 +79,9 @@ export class Actor {
    * Carries out an output. Returns the input that reports the result, or `null` if there is no immediate
    * result.
    */
-  perform(output: Output, say: (line: string) => void): Input | null {
+  perform(output: Output, log: (line: string) => void): Input | null {
     const { machine } = this
-    const own = this.state.self.incarnation
+    const ownIncarnation = this.state.self.incarnation
 
     switch (output.type) {
       case 'persist':
@@ -90,51 +90,53 @@ export class Actor {
         return machine.apply(
           output.first,
           output.entries.map(({ body }) => body),
-          own,
+          ownIncarnation,
         )
       case 'restore-chunk':
         this.incoming.length = output.offset
         this.incoming.push(...output.bytes)
-        return this.#written(output)
+        return this.#syncUnlessSlow(output)
       case 'restore':
-        return machine.restore(Uint8Array.from(this.incoming), own)
+        return machine.restore(Uint8Array.from(this.incoming), ownIncarnation)
       case 'drop-restore':
         this.incoming.length = 0
         return null
       case 'archive':
-        return machine.restore(new ModelMachine().snapshot(), own)
+        return machine.restore(new ModelMachine().snapshot(), ownIncarnation)
       case 'take-snapshot':
         return this.#keepState()
       case 'encode-chunk':
-        return this.#chunk(output.bytes)
+        return this.#nextChunk(output.bytes)
       case 'try-migration':
-        return this.#try(output.version)
+        return this.#tryMigration(output.version)
       case 'drop-snapshot':
         return null
       default:
-        this.#note(output, say)
+        this.#record(output, log)
         return null
     }
   }
 
   #persist(output: PersistOutput): Input | null {
     this.disk.write(output, Uint8Array.from(this.incoming))
-    return this.#written(output)
+    return this.#syncUnlessSlow(output)
   }
 
-  #written(output: { readonly token: number }): Input | null {
+  #syncUnlessSlow(output: { readonly token: number }): Input | null {
     if (this.slow) {
       this.waiting.push(output)
       return null
     }
+
     this.disk.sync(output.token)
     return { type: 'stored', token: output.token }
   }
 
-  #try(target: number): Input {
+  #tryMigration(target: number): Input {
     const { index, words, versions } = this.machine
     this.trials += 1
     this.hung = this.hangsInTrial
+
     const hasFailed = words.includes(unmigratable)
     return { type: 'trial', index, version: hasFailed ? versions.machine : target, hasFailed }
   }
@@ -144,44 +146,45 @@ export class Actor {
     return { type: 'snapshot', index: this.machine.index }
   }
 
-  #chunk(count: number): Input {
+  #nextChunk(count: number): Input {
     const { index, bytes, offset } = this.kept
     const chunk = bytes.subarray(offset, offset + count)
     this.kept.offset += chunk.length
     return { type: 'encoded-chunk', index, offset, bytes: chunk, last: this.kept.offset === bytes.length }
   }
 
-  #note(output: Output, say: (line: string) => void): void {
+  #record(output: Output, log: (line: string) => void): void {
     if (output.type === 'readable') {
       this.readable.push(...output.reads)
       this.wordsRead = [...this.machine.words]
     }
 
     if (output.type === 'expired') this.expired.push(...output.numbers)
+
     if (output.type === 'notice') {
       this.notices.push(output.notice)
-      say(`${this.id}! ${describeNotice(output.notice)}`)
+      log(`${this.id}! ${describeNotice(output.notice)}`)
     }
 
     if (output.type === 'stop') {
       this.stopped = output.reason
-      say(`${this.id}! stopped: ${output.reason}`)
+      log(`${this.id}! stopped: ${output.reason}`)
     }
   }
 }
 
-interface Pending {
+interface PendingWrite {
   readonly write: PersistOutput
   readonly restored: Uint8Array
 }
 
-/** The disk of a process. Writes are stored by `sync`, in order and each as a whole. */
+/** The disk of a process. `sync` stores the pending writes in order, each one atomically. */
 export class Disk {
   #record: StorageRecord | null = null
   #start: LogStart = emptyLogStart
   #snapshot: Uint8Array | null = null
   #entries: Entry[] = []
-  #pending: Pending[] = []
+  #pending: PendingWrite[] = []
 
   /** @param restored the bytes of `write.snapshot`; ignored if there is none */
   write(write: PersistOutput, restored: Uint8Array): void {
@@ -191,15 +194,16 @@ export class Disk {
   /** Stores all writes up to `token`. */
   sync(token: number): void {
     while (this.#pending[0] !== undefined && this.#pending[0].write.token <= token) {
-      this.#take(this.#pending.shift() as Pending)
+      this.#store(this.#pending.shift() as PendingWrite)
     }
   }
 
   /** Returns what a crash leaves on the disk. If that includes a snapshot, restores the machine from it. */
-  load(machine: ModelMachine, own: Incarnation): StoredState | null {
+  load(machine: ModelMachine, ownIncarnation: Incarnation): StoredState | null {
     this.#pending = []
     if (this.#record === null) return null
-    if (this.#snapshot !== null) machine.restore(this.#snapshot, own)
+
+    if (this.#snapshot !== null) machine.restore(this.#snapshot, ownIncarnation)
     const { versions, index } = machine
 
     return {
@@ -210,7 +214,7 @@ export class Disk {
     }
   }
 
-  #take({ write, restored }: Pending): void {
+  #store({ write, restored }: PendingWrite): void {
     const { record, snapshot, begin, truncate, append } = write
     this.#record = record
 
@@ -249,8 +253,8 @@ export function encodeWord(word: string): Uint8Array {
 
 function decodeWords(commands: Uint8Array): string[] {
   const decoded: string[] = []
-  for (let at = 0; at < commands.length; at += 1 + (commands[at] as number)) {
-    decoded.push(decoder.decode(commands.subarray(at + 1, at + 1 + (commands[at] as number))))
+  for (let offset = 0; offset < commands.length; offset += 1 + (commands[offset] as number)) {
+    decoded.push(decoder.decode(commands.subarray(offset + 1, offset + 1 + (commands[offset] as number))))
   }
   return decoded
 }
@@ -268,27 +272,31 @@ export class ModelMachine {
   timeOfDay: TimeOfDay = noTimeOfDay
   #timeMs = 0
 
-  /** Applies entries. Returns the report for the engine of the process `own`. */
-  apply(first: Index, bodies: readonly EntryBody[], own: Incarnation): AppliedInput {
+  /** Applies entries. Returns the report for the engine of the process `ownIncarnation`. */
+  apply(first: Index, bodies: readonly EntryBody[], ownIncarnation: Incarnation): AppliedInput {
     const completed: number[] = []
     let firstPassedOver = 0
+
     for (const [i, body] of bodies.entries()) {
       this.index = first + i
       this.#timeMs = Math.max(this.#timeMs, body.timeMs)
       this.timeOfDay = timeOfDayAfter(this.timeOfDay, body)
-      if (body.type === 'view') this.#begin(body)
+
+      if (body.type === 'view') this.#applyView(body)
       if (body.type !== 'commands') continue
-      const lost = this.#takeCommands(body)
-      if (body.origin !== own) continue
-      if (lost > 0) firstPassedOver = firstPassedOver === 0 ? lost : Math.min(firstPassedOver, lost)
+
+      const firstSkipped = this.#applyCommands(body)
+      if (body.origin !== ownIncarnation) continue
+      if (firstSkipped > 0)
+        firstPassedOver = firstPassedOver === 0 ? firstSkipped : Math.min(firstPassedOver, firstSkipped)
       else for (let number = body.first; number < body.first + body.count; number++) completed.push(number)
     }
 
-    return this.report(own, completed, firstPassedOver)
+    return this.report(ownIncarnation, completed, firstPassedOver)
   }
 
-  report(own: Incarnation, completed: readonly number[] = [], firstPassedOver = 0): AppliedInput {
-    const session = this.sessions.get(own)?.index ?? 0
+  report(ownIncarnation: Incarnation, completed: readonly number[] = [], firstPassedOver = 0): AppliedInput {
+    const session = this.sessions.get(ownIncarnation)?.index ?? 0
     const { index } = this
     const timeMs = this.#timeMs
     const { openCommandsMax, timeOfDay } = this
@@ -314,29 +322,30 @@ export class ModelMachine {
     )
   }
 
-  /** Restores a snapshot. The commands of the process `own` in the snapshot count as answered. */
-  restore(bytes: Uint8Array, own: Incarnation): AppliedInput {
+  /** Restores a snapshot. Any commands of `ownIncarnation` that it contains are reported as completed. */
+  restore(bytes: Uint8Array, ownIncarnation: Incarnation): AppliedInput {
     const state = JSON.parse(decoder.decode(bytes))
     const { index, words: restored, versions, timeOfDay } = state
     Object.assign(this, { index, words: restored, versions, timeOfDay })
     this.sessions = new Map(state.sessions)
     this.#timeMs = state.timeMs
-    const next = this.sessions.get(own)?.next ?? 1
+
+    const next = this.sessions.get(ownIncarnation)?.next ?? 1
     return this.report(
-      own,
+      ownIncarnation,
       Array.from({ length: next - 1 }, (_, i) => i + 1),
     )
   }
 
-  #begin({ participants, versions }: EntryBody & { readonly type: 'view' }): void {
+  #applyView({ participants, versions }: EntryBody & { readonly type: 'view' }): void {
     this.versions = versions
     for (const { incarnation } of participants) {
       if (!this.sessions.has(incarnation)) this.sessions.set(incarnation, { index: this.index, next: 1 })
     }
   }
 
-  /** Returns the number of the first command that was passed over (R10.5), or 0. */
-  #takeCommands(body: EntryBody & { readonly type: 'commands' }): number {
+  /** Returns the number of the first command that was skipped (R10.5), or 0. */
+  #applyCommands(body: EntryBody & { readonly type: 'commands' }): number {
     const session = this.sessions.get(body.origin)
     if (session === undefined || session.index !== body.session) return 0
     session.next = Math.max(session.next, body.lowest) // R10.4

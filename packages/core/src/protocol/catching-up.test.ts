@@ -1,5 +1,5 @@
-// Catching up under load, beyond limits, and from donors that fail or have other limits (docs/protocol,
-// "Catching up").
+// Tests how a joiner catches up under load, when it exceeds its limits, and when its donors fail or use
+// different limits (docs/protocol, "Catching up").
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -27,9 +27,9 @@ test('a joiner receives the missing entries and the commands proposed meanwhile'
   ensemble.deliver()
   assertAllHave(ensemble, 'a b c d e f g h meanwhile')
 
-  const said = ensemble.takeTranscript()
-  assert.ok(said.includes('3: fetch from 1'))
-  assert.ok(said.includes('1: entries 2 to 10'))
+  const transcript = ensemble.takeTranscript()
+  assert.ok(transcript.includes('3: fetch from 1'))
+  assert.ok(transcript.includes('1: entries 2 to 10'))
 })
 
 testRule(
@@ -49,7 +49,7 @@ testRule(
 )
 
 /** Size of an encoded message in bytes. */
-const sizeOf = (message: Message): number =>
+const encodedSize = (message: Message): number =>
   encodeMessage({ incarnation: 1 as Incarnation, group: 0 }, message).length
 
 test('a chunk contains several entries, but never exceeds its limit', () => {
@@ -67,9 +67,8 @@ test('a chunk contains several entries, but never exceeds its limit', () => {
     if (to !== 3 || message.type !== 'entries') return false
     counts.push(message.entries.length)
 
-    const bytes = sizeOf(message) - sizeOf({ ...message, entries: [] })
+    const bytes = encodedSize(message) - encodedSize({ ...message, entries: [] })
     assert.ok(bytes <= chunkBytesMax, `${message.entries.length} entries have ${bytes} bytes`)
-
     return false
   }
 
@@ -80,9 +79,9 @@ test('a chunk contains several entries, but never exceeds its limit', () => {
   assert.ok(Math.max(...counts) > 1, 'no chunk contains several entries')
 })
 
-const slowly = 'a joiner on a slow network does not cause endless rounds'
+const slowNetworkTitle = 'a joiner on a slow network does not cause endless rounds'
 
-testRule(test, slowly, 'no-doubling', (protocol) => {
+testRule(test, slowNetworkTitle, 'no-doubling', (protocol) => {
   const ensemble = withNode3Behind({ chunkBytesMax: 50 }, protocol)
 
   for (let i = 0; i < 50; i++) {
@@ -101,15 +100,16 @@ testRule(test, slowly, 'no-doubling', (protocol) => {
 
 test('a joiner asks the next donor before it starts a takeover, even with short timeouts', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], timeouts: { collectionMs: 10 } }, 1, 2, 3)
-
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   ensemble.submit(1, 'word')
   ensemble.deliver()
+
   ensemble.view([1, 2, 3])
   ensemble.lose = (to, from, { type }) => type === 'entries' && to === 3 && from === 1
   ensemble.deliver()
   ensemble.takeTranscript()
+
   ensemble.pass(60)
 
   assert.is(ensemble.words(3), 'word')
@@ -140,9 +140,11 @@ test('a joiner keeps its log if the fetched entries do not match the chain in IN
   ensemble.submit(3, 'own')
   ensemble.deliver(1)
   ensemble.lose = () => false
+
   ensemble.view([1, 2], [3])
   ensemble.submit(1, 'other')
   ensemble.deliver()
+
   const { state } = ensemble.actor(3)
   const { lastChain, last } = state.log
   assert.is(last, 2)
@@ -168,7 +170,7 @@ function entriesFrom(ensemble: Ensemble) {
   return { type: 'entries', ballot: epoch.ballot, from, entries } as const
 }
 
-test('a joiner with a full queue gives up the epoch, fetches committed entries, and asks for a new round', () => {
+test('a joiner with a full queue abandons the epoch, fetches committed entries, and requests a new round', () => {
   const ensemble = withNode3Behind({ queuedBytesMax: 100 })
 
   ensemble.view([1, 2, 3])
@@ -205,12 +207,13 @@ test('a joiner with a full queue drops the uncommitted entries that it had fetch
 
   for (const id of [1, 2]) ensemble.actor(id).slow = false
 
-  // Nodes 1 and 2 store x, y and z only after the next view, too late to ack them. So the next epoch's log
+  // Nodes 1 and 2 store x, y and z only after the next view, too late to ack them, so the next epoch's log
   // contains these entries, but they are not committed.
   ensemble.view([1, 2, 3])
   for (const id of [1, 2]) ensemble.sync(id)
   ensemble.deliverUntil(({ type }) => type === 'install')
   for (const id of [1, 2]) ensemble.actor(id).slow = true
+
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   const { state } = ensemble.actor(3)
   while (state.joiner !== null && state.joiner.at.index < 12) ensemble.deliver(1)
@@ -239,10 +242,11 @@ test('a joiner stops if its committed entries differ from those of its donor', (
   const { state } = ensemble.actor(3)
   const { ballot } = (state.installed as NonNullable<typeof state.installed>).install
   ensemble.takeTranscript()
+
   const foreign = { index: 1, chain: 4711 as Chain }
   const donor = ensemble.actor(1).state.self.incarnation
-  const wanted = { upTo: 10, credit: 1, partial: null, machineVersionMin: 1 }
-  const fetch = { type: 'fetch', ballot, donor, ...wanted, ...foreign } as const
+  const request = { upTo: 10, credit: 1, partial: null, machineVersionMin: 1 }
+  const fetch = { type: 'fetch', ballot, donor, ...request, ...foreign } as const
   ensemble.inject(1, 3, fetch)
   assert.equal(ensemble.takeTranscript(), ['1: mismatch'])
 
@@ -250,7 +254,7 @@ test('a joiner stops if its committed entries differ from those of its donor', (
   assert.is(ensemble.actor(3).stopped, 'mismatch')
 })
 
-test('a joiner turns to the next donor if the first one does not answer', () => {
+test('a joiner tries the next donor if the first one does not respond', () => {
   const ensemble = withNode3Behind()
 
   ensemble.view([1, 2, 3])
@@ -288,17 +292,18 @@ const snapshotChunks = 14
 /** Node 3 and the learner 4 need a snapshot from nodes 1 and 2. */
 function withDonors(limits: (id: number) => Partial<ReplicaLimits>, protocol?: Protocol): Ensemble {
   const ensemble = new Ensemble({ voters: [1, 2, 3], protocol })
-  const limitsOf = (id: number) => ({
+  const limitsFor = (id: number) => ({
     ...defaultReplicaLimits,
     chunkBytesMax: 60,
     retainedEntriesMax: 2,
     ...limits(id),
   })
 
-  const start = (id: number) => ensemble.start(id, { limits: limitsOf(id) })
+  const start = (id: number) => ensemble.start(id, { limits: limitsFor(id) })
   for (const id of [1, 2, 3]) start(id)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   for (const word of words) {
@@ -329,11 +334,11 @@ function chunksToCatchUp(ensemble: Ensemble, withinMs = 20_000): number {
   return ensemble.takeTranscript().filter((line) => line.includes(': snapshot at')).length
 }
 
-for (const most of [1, 2, 3]) {
-  const name = `a joiner that requests 4 chunks at a time catches up even if donors send at most ${most}`
+for (const donorLimit of [1, 2, 3]) {
+  const name = `a joiner that requests 4 chunks at a time catches up even if donors send at most ${donorLimit}`
 
   testRule(test, name, 'credit-never-learned', (protocol) => {
-    const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : most }), protocol)
+    const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : donorLimit }), protocol)
 
     ensemble.view([1, 2, 3])
 
@@ -341,9 +346,9 @@ for (const most of [1, 2, 3]) {
   })
 }
 
-const remembers = 'in the next round, a joiner still requests only as many chunks as its donor sends'
+const creditTitle = 'in the next round, a joiner still requests only as many chunks as its donor sends'
 
-testRule(test, remembers, 'credit-forgotten-in-round', (protocol) => {
+testRule(test, creditTitle, 'credit-forgotten-in-round', (protocol) => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : 1 }), protocol)
   const { state } = ensemble.actor(3)
 
@@ -368,13 +373,14 @@ test('a joiner that requests one chunk at a time receives each chunk once', () =
   assert.is(chunksToCatchUp(ensemble), snapshotChunks)
 })
 
-test('a partly received snapshot is resumed with chunks of another size', () => {
+test('a partial snapshot transfer resumes with a different chunk size', () => {
   const ensemble = withDonors((id) => ({ chunkBytesMax: id === 2 ? 17 : 60, chunksInFlightMax: 1 }))
   const { state } = ensemble.actor(3)
 
   // Node 4 receives chunks only from its own donor, node 2.
-  const isOther = (to: number, from: number): boolean => to === 4 && from === 1
-  ensemble.lose = (to, from, { type }) => type === 'ack' || (type === 'snapshot' && isOther(to, from))
+  const isFromOtherDonor = (to: number, from: number): boolean => to === 4 && from === 1
+  ensemble.lose = (to, from, { type }) =>
+    type === 'ack' || (type === 'snapshot' && isFromOtherDonor(to, from))
   ensemble.view([1, 2, 3, 4])
   ensemble.deliverUntil(() => state.partial?.bytes === 120)
 
@@ -387,14 +393,15 @@ test('a partly received snapshot is resumed with chunks of another size', () => 
   ensemble.deliver()
   assert.equal(ensemble.actor(3).machine.words, words)
 
-  const said = ensemble.takeTranscript()
-  assert.is(count(said, '2: snapshot at 10, bytes from 120'), 1)
-  assert.is(count(said, '2: snapshot at 10, bytes from 0'), 0)
+  const transcript = ensemble.takeTranscript()
+  assert.is(count(transcript, '2: snapshot at 10, bytes from 120'), 1)
+  assert.is(count(transcript, '2: snapshot at 10, bytes from 0'), 0)
 })
 
-const kept = 'a donor keeps its snapshot until the joiner can ask again, even if snapshotIdleMs is shorter'
+const idleSnapshotTitle =
+  'a donor keeps its snapshot until the joiner can ask again, even if snapshotIdleMs is shorter'
 
-testRule(test, kept, 'snapshot-dropped-early', (protocol) => {
+testRule(test, idleSnapshotTitle, 'snapshot-dropped-early', (protocol) => {
   const ensemble = withDonors(() => ({}), protocol)
 
   for (const id of [1, 2]) tune(ensemble, id, { snapshotIdleMs: 1 })
@@ -413,9 +420,9 @@ test('a donor keeps its snapshot for a joiner with a very long stall timeout', (
   assert.is(chunksToCatchUp(ensemble), snapshotChunks)
 })
 
-const hasty = 'a joiner waits longer after each stall, in case its stall timeout is too short'
+const backoffTitle = 'a joiner waits longer after each stall, in case its stall timeout is too short'
 
-testRule(test, hasty, 'stall-not-doubled', (protocol) => {
+testRule(test, backoffTitle, 'stall-not-doubled', (protocol) => {
   const ensemble = withDonors(() => ({}), protocol)
 
   ensemble.view([1, 2, 3])
@@ -433,14 +440,19 @@ const messageBytesMax = 250
  * Node 3 has the small words, but lacks the large one that follows. The large word does not fit into a
  * message of the nodes in `limited`. `before` runs before node 3 is cut off.
  */
-function withLarge(limited: readonly number[], before: (ensemble: Ensemble) => void = () => {}): Ensemble {
+function withLargeEntry(
+  limited: readonly number[],
+  before: (ensemble: Ensemble) => void = () => {},
+): Ensemble {
   const limits = { ...defaultReplicaLimits, chunkBytesMax: 100, retainedEntriesMax: 4 }
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
   for (const id of [1, 2, 3]) ensemble.start(id, { limits, ...(limited.includes(id) && { messageBytesMax }) })
+
   ensemble.view([1, 2, 3])
   ensemble.submit(1, ...words)
   ensemble.deliver()
   before(ensemble)
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   ensemble.submit(1, large)
@@ -448,16 +460,16 @@ function withLarge(limited: readonly number[], before: (ensemble: Ensemble) => v
 }
 
 test('a donor sends a snapshot instead of an entry that is too large for its messages', () => {
-  const ensemble = withLarge([1, 2])
-
+  const ensemble = withLargeEntry([1, 2])
   ensemble.deliver()
   ensemble.submit(1, 'after')
   ensemble.deliver()
+
   ensemble.view([1, 2, 3])
 
   ensemble.lose = (_, from, message) => {
-    const isTooLarge = message.type === 'entries' && sizeOf(message) > messageBytesMax
-    assert.not(isTooLarge, `node ${from} sends ${sizeOf(message)} bytes`)
+    const isTooLarge = message.type === 'entries' && encodedSize(message) > messageBytesMax
+    assert.not(isTooLarge, `node ${from} sends ${encodedSize(message)} bytes`)
     return false
   }
 
@@ -468,10 +480,10 @@ test('a donor sends a snapshot instead of an entry that is too large for its mes
 })
 
 test('a donor takes a new snapshot if an entry after its last snapshot is too large for its messages', () => {
-  const ensemble = withLarge([1, 2], (each) => {
-    each.start(4)
-    each.view([1, 2, 3, 4])
-    each.deliver()
+  const ensemble = withLargeEntry([1, 2], (group) => {
+    group.start(4)
+    group.view([1, 2, 3, 4])
+    group.deliver()
   })
 
   const { state } = ensemble.actor(1)
@@ -484,11 +496,11 @@ test('a donor takes a new snapshot if an entry after its last snapshot is too la
   assert.ok(ensemble.actor(3).state.active)
 })
 
-test('an uncommitted entry that is too large for one donor comes from another one', () => {
-  const ensemble = withLarge([1])
-
+test('an uncommitted entry that is too large for one donor is fetched from another donor', () => {
+  const ensemble = withLargeEntry([1])
   ensemble.lose = (_, __, { type }) => type === 'ack'
   ensemble.deliver()
+
   ensemble.lose = () => false
   ensemble.view([1, 2, 3])
   ensemble.takeTranscript()
@@ -496,9 +508,9 @@ test('an uncommitted entry that is too large for one donor comes from another on
   assert.ok(ensemble.actor(3).state.active)
   assert.equal(ensemble.actor(3).machine.words, [...words, large])
 
-  const said = ensemble.takeTranscript()
-  assert.is(count(said, '1: snapshot'), 0)
-  assert.is(count(said, '2: entries'), 1)
+  const transcript = ensemble.takeTranscript()
+  assert.is(count(transcript, '1: snapshot'), 0)
+  assert.is(count(transcript, '2: entries'), 1)
 })
 
 test.run()

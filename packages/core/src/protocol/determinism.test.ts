@@ -13,8 +13,8 @@ import { Random } from './random.ts'
 import type { EngineOptions } from './state.ts'
 
 const test = suite('determinism')
-const seeds = isSample ? 8 : 40
-const steps = 150
+const seedCount = isSample ? 8 : 40
+const stepsPerRun = 150
 
 /** The options, inputs and outputs of one engine. */
 interface Recording {
@@ -22,14 +22,14 @@ interface Recording {
   readonly steps: { readonly input: Input; readonly nowMs: number; readonly outputs: string }[]
 }
 
-const text = (output: unknown): string =>
+const toJson = (output: unknown): string =>
   JSON.stringify(output, (_, value) => (typeof value === 'bigint' ? `${value}` : value))
 
-/** Converts outputs to text. Messages are included as the bytes that go over the wire. */
-const encoded = (outputs: readonly Output[], { self }: EngineOptions): string =>
+/** Converts outputs to a string. Messages are included as the bytes that go over the wire. */
+const serializeOutputs = (outputs: readonly Output[], { self }: EngineOptions): string =>
   outputs
     .map((output) => {
-      if (output.type !== 'send') return text(output)
+      if (output.type !== 'send') return toJson(output)
       const sender = { incarnation: self.incarnation, group: 0 }
       return Buffer.from(encodeMessage(sender, output.message)).toString('hex')
     })
@@ -49,7 +49,7 @@ function record(seed: number): Recording[] {
 
     engine.step = (input, nowMs) => {
       const outputs = step(input, nowMs)
-      recording.steps.push({ input, nowMs, outputs: encoded(outputs, options) })
+      recording.steps.push({ input, nowMs, outputs: serializeOutputs(outputs, options) })
       return outputs
     }
   }
@@ -58,6 +58,7 @@ function record(seed: number): Recording[] {
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
   ensemble.lose = () => pick(40) === 0
+
   const actions: readonly (() => void)[] = [
     () => ensemble.submit(1 + pick(4), `word ${pick(1000)}`),
     () => ensemble.input(1 + pick(4), { type: 'read', read: pick(1000) }),
@@ -67,19 +68,19 @@ function record(seed: number): Recording[] {
     () => {
       ensemble.actor(1 + pick(4)).slow = pick(3) === 0
     },
-    () => ensemble.view(...split(pick)),
+    () => ensemble.view(...randomPartitions(pick)),
     () => {
       const id = 1 + pick(4)
       ensemble.start(id, {}, ensemble.crash(id))
-      ensemble.view(...split(pick))
+      ensemble.view(...randomPartitions(pick))
     },
   ]
 
-  for (let i = 0; i < steps; i++) actions[pick(actions.length)]?.()
+  for (let i = 0; i < stepsPerRun; i++) actions[pick(actions.length)]?.()
   return recordings
 }
 
-function split(pick: (count: number) => number): number[][] {
+function randomPartitions(pick: (count: number) => number): number[][] {
   const side = [1, 2, 3, 4].filter(() => pick(4) > 0)
   return [side, [1, 2, 3, 4].filter((id) => !side.includes(id))].filter((ids) => ids.length > 0)
 }
@@ -87,16 +88,17 @@ function split(pick: (count: number) => number): number[][] {
 function replay({ options, steps }: Recording): void {
   const engine = new Engine(options)
   engine.start()
+
   for (const { input, nowMs, outputs } of steps) {
-    assert.is(encoded(engine.step(input, nowMs), options), outputs)
+    assert.is(serializeOutputs(engine.step(input, nowMs), options), outputs)
   }
 }
 
-test(`replaying ${seeds} random runs gives the same outputs`, () => {
+test(`replaying ${seedCount} random runs gives the same outputs`, () => {
   let inputs = 0
   let adoptions = 0
 
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (let seed = 1; seed <= seedCount; seed++) {
     for (const recording of record(seed)) {
       replay(recording)
       inputs += recording.steps.length
@@ -104,8 +106,8 @@ test(`replaying ${seeds} random runs gives the same outputs`, () => {
     }
   }
 
-  assert.ok(inputs > 1250 * seeds, `only ${inputs} inputs`)
-  assert.ok(adoptions > 25 * seeds, `only ${adoptions} adoptions`)
+  assert.ok(inputs > 1250 * seedCount, `only ${inputs} inputs`)
+  assert.ok(adoptions > 25 * seedCount, `only ${adoptions} adoptions`)
 })
 
 test.run()

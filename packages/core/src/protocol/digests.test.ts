@@ -14,7 +14,7 @@ const test = suite('state digests')
 const group = { random: 99, generation: noBallot, replaced: [] }
 
 /** Node 1 of three voters, in a group. */
-function replica(): State {
+function createReplica(): State {
   const versions = { lowest: 1, highest: 1 }
   const state = new State({
     self: { nodeid: 1, pid: 10, incarnation: 1 as Incarnation },
@@ -32,7 +32,7 @@ function replica(): State {
   })
 
   enterGroup(state, group)
-  participate(
+  setParticipants(
     state,
     [1, 2, 3].map((nodeid) => voter(nodeid, nodeid)),
   )
@@ -40,11 +40,11 @@ function replica(): State {
   return state
 }
 
-function participate(state: State, participants: readonly Participant[]): void {
+function setParticipants(state: State, participants: readonly Participant[]): void {
   Object.assign(state, { epoch: { ballot: noBallot, participants } })
 }
 
-/** A participant that votes. In `replica`, the incarnation of each voter equals its node id. */
+/** A participant that votes. In `createReplica`, the incarnation of each voter equals its node id. */
 const voter = (nodeid: number, incarnation: number): Participant => ({
   nodeid,
   pid: 10,
@@ -79,13 +79,9 @@ function deliverFrom(
 
 /** Delivers a digest of a node that has a copy of another node's state. */
 const deliverCopy = (state: State, nodeid: number, source: number, index: number, digest: number): void =>
-  deliverFrom(
-    state,
-    { nodeid, pid: 10, incarnation: nodeid as Incarnation },
-    ...([index, digest, group, source] as const),
-  )
+  deliverFrom(state, { nodeid, pid: 10, incarnation: nodeid as Incarnation }, index, digest, group, source)
 
-const differences = ({ outputs }: State): unknown[] =>
+const reportedDifferences = ({ outputs }: State): unknown[] =>
   outputs.flatMap((output) =>
     output.type === 'notice' && output.notice.notice === 'states-differ' ? [output.notice.nodeids] : [],
   )
@@ -94,11 +90,11 @@ const differences = ({ outputs }: State): unknown[] =>
 const takeDigest = (state: State, index: number, digest: number): void =>
   onOwnDigest(state, { type: 'digest', index, digest })
 
-test('digests of another format are not compared', () => {
-  const state = replica()
-
+test('digests in a different format are not compared', () => {
+  const state = createReplica()
   takeDigest(state, 5, 7)
   state.outputs = []
+
   for (const sender of state.epoch.participants) {
     const source = sender.nodeid as StoreId
     onDigest(state, sender, { type: 'digest', group, index: 5, format: digestFormat + 1, digest: 8, source })
@@ -108,7 +104,7 @@ test('digests of another format are not compared', () => {
 })
 
 test('a replica multicasts its digest', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 5, 7)
 
@@ -121,13 +117,13 @@ test('a replica multicasts its digest', () => {
 })
 
 test('in a joint epoch, a replica stops only if it differs from a majority of the old and of the new voters', () => {
-  const state = replica()
-
+  const state = createReplica()
   Object.assign(state, { voters: { ...state.voters, next: [1, 4, 5] } })
-  participate(
+  setParticipants(
     state,
     [1, 2, 3, 4, 5].map((nodeid) => voter(nodeid, nodeid)),
   )
+
   takeDigest(state, 9, 1)
   for (const nodeid of [2, 3, 4]) deliver(state, nodeid, 9, 2)
   assert.is(state.stopped, false)
@@ -137,7 +133,7 @@ test('in a joint epoch, a replica stops only if it differs from a majority of th
 })
 
 test('a replica that differs from a majority stops, and reports the last index at which it agreed', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 5, 7)
   deliver(state, 2, 5, 7)
@@ -148,13 +144,13 @@ test('a replica that differs from a majority stops, and reports the last index a
   deliver(state, 3, 9, 2)
   assert.is(state.stopped, true)
 
-  const told = state.outputs.filter(({ type }) => type !== 'send')
-  assert.equal(told[0], { type: 'notice', notice: { notice: 'diverged', after: 5, index: 9 } })
-  assert.is(told[1]?.type === 'stop' && told[1].reason, 'diverged')
+  const reports = state.outputs.filter(({ type }) => type !== 'send')
+  assert.equal(reports[0], { type: 'notice', notice: { notice: 'diverged', after: 5, index: 9 } })
+  assert.is(reports[1]?.type === 'stop' && reports[1].reason, 'diverged')
 })
 
 test('a replica keeps digests for an index that it has not reached yet, and compares them later', () => {
-  const state = replica()
+  const state = createReplica()
 
   deliver(state, 2, 9, 2)
   deliver(state, 3, 9, 2)
@@ -164,7 +160,7 @@ test('a replica keeps digests for an index that it has not reached yet, and comp
 })
 
 test('a replica does not stop if a majority agrees with it, or if there is no majority', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 2)
   deliver(state, 2, 9, 2)
@@ -178,22 +174,22 @@ test('a replica does not stop if a majority agrees with it, or if there is no ma
 })
 
 test('a wrong state and a copy of it do not outvote the right state, and the difference is reported', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   deliverCopy(state, 3, 2, 9, 2)
   assert.is(state.stopped, false)
-  assert.equal(differences(state), [[[1], [2, 3]]])
+  assert.equal(reportedDifferences(state), [[[1], [2, 3]]])
 
   takeDigest(state, 10, 1)
   deliver(state, 2, 10, 2)
   deliverCopy(state, 3, 2, 10, 2)
-  assert.is(differences(state).length, 1)
+  assert.is(reportedDifferences(state).length, 1)
 })
 
 test("a copied state counts as the replica's own once enough others have confirmed it", () => {
-  const state = replica()
+  const state = createReplica()
 
   state.source = 2 as StoreId
   takeDigest(state, 9, 1)
@@ -211,24 +207,24 @@ test("a copied state counts as the replica's own once enough others have confirm
 })
 
 test('a replica reports once that all states differ, and again only after others have confirmed its state', () => {
-  const state = replica()
-  const say = (index: number, ...digests: readonly [number, number, number]): void => {
+  const state = createReplica()
+  const exchangeDigests = (index: number, ...digests: readonly [number, number, number]): void => {
     takeDigest(state, index, digests[0])
     deliver(state, 2, index, digests[1])
     deliver(state, 3, index, digests[2])
   }
 
-  say(9, 1, 2, 3)
-  say(10, 1, 2, 3)
-  assert.equal(differences(state), [[[1], [2], [3]]])
+  exchangeDigests(9, 1, 2, 3)
+  exchangeDigests(10, 1, 2, 3)
+  assert.equal(reportedDifferences(state), [[[1], [2], [3]]])
 
-  say(11, 1, 1, 1)
-  say(12, 4, 5, 6)
-  assert.is(differences(state).length, 2)
+  exchangeDigests(11, 1, 1, 1)
+  exchangeDigests(12, 4, 5, 6)
+  assert.is(reportedDifferences(state).length, 2)
 })
 
 test('digests of learners and of other groups do not count', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
@@ -239,7 +235,7 @@ test('digests of learners and of other groups do not count', () => {
 })
 
 test('digests of a later generation do not count for a replica that does not know of it yet', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 1)
   const forced = { ...group, generation: { number: 4, nodeid: 2, incarnation: 2 as Incarnation } }
@@ -249,10 +245,10 @@ test('digests of a later generation do not count for a replica that does not kno
 })
 
 test("a learner's digest does not replace that of the voter on the same node", () => {
-  const state = replica()
+  const state = createReplica()
   const learner: Participant = { ...voter(2, 20), pid: 11, role: 'learner' }
+  setParticipants(state, [...state.epoch.participants, learner])
 
-  participate(state, [...state.epoch.participants, learner])
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 2)
   deliverFrom(state, learner, 9, 1)
@@ -263,7 +259,7 @@ test("a learner's digest does not replace that of the voter on the same node", (
 })
 
 test("digests of a voter's former process do not count", () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 1)
   for (const nodeid of [1, 2]) {
@@ -278,9 +274,9 @@ test("digests of a voter's former process do not count", () => {
 })
 
 test('the digest of a restarted voter counts as soon as an INSTALL lists its new process', () => {
-  const state = replica()
+  const state = createReplica()
 
-  participate(state, [voter(1, 1), voter(2, 12), voter(3, 3)])
+  setParticipants(state, [voter(1, 1), voter(2, 12), voter(3, 3)])
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 1)
   deliverFrom(state, { nodeid: 2, pid: 10, incarnation: 12 as Incarnation }, 9, 2)
@@ -290,14 +286,14 @@ test('the digest of a restarted voter counts as soon as an INSTALL lists its new
 })
 
 test('old digests are forgotten', () => {
-  const state = replica()
+  const state = createReplica()
 
   for (let index = 1; index <= 100; index++) takeDigest(state, index, index)
 
   assert.ok(state.digests.size <= 16)
 })
 
-test('digests are taken at VIEW entries, every 16,384 entries, and when a minute of cluster time begins', () => {
+test('digests are taken at VIEW entries, every 16,384 entries, and once per minute of cluster time', () => {
   const tick = { type: 'tick', timeMs: 0 } as const
 
   assert.is(isDigestIndex(2, { type: 'view' } as EntryBody, 1, 2), true)
@@ -308,7 +304,7 @@ test('digests are taken at VIEW entries, every 16,384 entries, and when a minute
 })
 
 test('a replica that receives a different digest repeats its own once', () => {
-  const state = replica()
+  const state = createReplica()
 
   takeDigest(state, 9, 1)
   state.outputs = []

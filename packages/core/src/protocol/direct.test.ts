@@ -1,4 +1,4 @@
-// Reads and state transfers on the direct channel, and their way back to the ring (R4.10, R8.13, R8.14, R12.6
+// Reads and state transfers on the direct channel, and their fallback to the ring (R4.10, R8.13, R8.14, R12.6
 // to R12.9).
 
 import { suite } from 'uvu'
@@ -15,7 +15,7 @@ const read = (ensemble: Ensemble, id: number, number: number): void =>
   ensemble.input(id, { type: 'read', read: number })
 const readable = (ensemble: Ensemble, id: number): number[] => ensemble.actor(id).readable
 
-/** Three voters with direct connections. Node 4 is a learner, if `ids` has it. */
+/** Three voters with direct connections. Node 4 is a learner if `ids` includes it. */
 function connected(protocol?: Protocol, ids = all): Ensemble {
   const ensemble = Ensemble.running({ voters: all, protocol }, ...ids)
   ensemble.connect(ids)
@@ -35,7 +35,7 @@ function commitOnlyAtNode2(ensemble: Ensemble, ackers: readonly number[]): void 
   )
 }
 
-test('a read asks as few voters as a commit needs, and nothing enters the ring', () => {
+test('a read asks only as many voters as a commit needs, and sends nothing through the ring', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
 
   read(ensemble, 3, 7)
@@ -47,12 +47,12 @@ test('a read asks as few voters as a commit needs, and nothing enters the ring',
   assert.equal(asks, ['3 > 1: ask', '4 > 1: ask', '4 > 2: ask'])
 })
 
-test('a read asks the origin of the last entry last', () => {
+test('a read prefers voters other than the proposer of the last entry', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
-
   ensemble.submit(1, 'new')
   ensemble.deliver()
   ensemble.takeTranscript()
+
   for (const id of [3, 4]) read(ensemble, id, id)
   ensemble.deliverDirect()
 
@@ -101,6 +101,7 @@ testRule(test, 'a repeated response does not count for a later ASK', 'late-index
   ensemble.deliverDirect(1)
   const responses = [...ensemble.direct]
   ensemble.deliverDirect()
+
   read(ensemble, 3, 2)
   ensemble.direct.splice(0, 1, ...responses)
   ensemble.deliverDirect()
@@ -114,10 +115,10 @@ testRule(
   'index-after-later-promise',
   (protocol) => {
     const ensemble = connected(protocol)
-
     ensemble.view([1, 2])
     ensemble.submit(1, 'new')
     ensemble.deliver()
+
     read(ensemble, 3, 7)
     ensemble.deliverDirect()
     assert.equal(readable(ensemble, 3), [])
@@ -131,12 +132,13 @@ testRule(
   },
 )
 
-test('only a voter of the epoch counts, and only for the reader that it names', () => {
+test('a response counts only if it comes from a voter of the epoch and names this reader', () => {
   const ensemble = connected(undefined, [1, 2, 3, 4])
 
   read(ensemble, 3, 7)
   ensemble.deliverDirect(1)
   const [{ message }] = ensemble.direct.splice(0) as [(typeof ensemble.direct)[number]]
+
   const forOther = { ...message, reader: ensemble.actor(2).state.self.incarnation }
   ensemble.direct.push({ from: 4, to: 3, message }, { from: 1, to: 3, message: forOther })
   ensemble.deliverDirect()
@@ -198,18 +200,18 @@ test('a read that waits for slow disks is served by the ring', () => {
 
 test('a read does not ask a voter that is catching up', () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
-
   ensemble.restartBlank(1)
   ensemble.connect(all)
   ensemble.view(all)
   ensemble.deliver()
   ensemble.takeTranscript()
+
   read(ensemble, 3, 7)
 
   assert.equal([ensemble.actor(1).state.active, ensemble.takeTranscript()], [false, ['3 > 2: ask']])
 })
 
-test('after an idle time, one read also checks the clock with a PROBE', () => {
+test('after an idle period, the first read also checks the clock with a PROBE', () => {
   const ensemble = connected()
 
   ensemble.pass(60_000)
@@ -223,7 +225,7 @@ test('after an idle time, one read also checks the clock with a PROBE', () => {
   assert.equal([readable(ensemble, 3), count(ensemble.takeTranscript(), '3: probe')], [[1, 2], 1])
 })
 
-test('only the ring serves a read with `viaRing`', () => {
+test('a read with `viaRing` is served only by the ring', () => {
   const ensemble = connected()
 
   ensemble.input(3, { type: 'read', read: 1, viaRing: true })
@@ -235,7 +237,7 @@ test('only the ring serves a read with `viaRing`', () => {
   assert.equal(readable(ensemble, 3), [2, 1])
 })
 
-test('a message that needs the order of the ring has no effect on the direct channel', () => {
+test("a message that depends on the ring's ordering is ignored on the direct channel", () => {
   const ensemble = connected()
   const { state } = ensemble.actor(3)
   const { ballot } = state.epoch
@@ -268,7 +270,7 @@ function joining(limits = {}, protocol?: Protocol): Ensemble {
   return ensemble
 }
 
-const inRing = (ensemble: Ensemble): string[] =>
+const transfersOnRing = (ensemble: Ensemble): string[] =>
   ensemble.takeTranscript().filter((line) => /^\d: (fetch|entries|snapshot)/.test(line))
 
 for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnapshot })) {
@@ -278,7 +280,7 @@ for (const [name, limits] of Object.entries({ entries: {}, 'a snapshot': bySnaps
     ensemble.deliverDirect()
 
     assertAllHave(ensemble, words)
-    assert.equal(inRing(ensemble), [])
+    assert.equal(transfersOnRing(ensemble), [])
   })
 }
 
@@ -324,7 +326,7 @@ testRule(
   },
 )
 
-test('a transfer continues through the ring as soon as its connection closes', () => {
+test('a transfer falls back to the ring as soon as its connection closes', () => {
   const ensemble = joining(bySnapshot)
 
   ensemble.deliverDirect(2)
@@ -333,7 +335,7 @@ test('a transfer continues through the ring as soon as its connection closes', (
   ensemble.deliver()
 
   assertAllHave(ensemble, words)
-  assert.match(inRing(ensemble)[1] ?? '', /^1: snapshot at \d+, bytes from 8$/)
+  assert.match(transfersOnRing(ensemble)[1] ?? '', /^1: snapshot at \d+, bytes from 8$/)
 })
 
 testRule(
@@ -351,7 +353,7 @@ testRule(
 
 testRule(
   test,
-  'a direct FETCH times out before a takeover, also after stalls in the ring',
+  'a direct FETCH times out before a takeover, even after stalls in the ring',
   'takeover-during-direct-fetch',
   (protocol) => {
     for (let ringOnlyMs = 0; ringOnlyMs < 1000; ringOnlyMs += 100) {
@@ -378,7 +380,7 @@ test('a transfer returns to the direct channel if the donor was only slow', () =
   ensemble.deliverDirect()
 
   assertAllHave(ensemble, words)
-  assert.is(inRing(ensemble).length, 1)
+  assert.is(transfersOnRing(ensemble).length, 1)
 })
 
 test.run()

@@ -35,10 +35,10 @@ function assertUpToDate(ensemble: Ensemble): void {
   assert.is(ensemble.words(3), words.join(' '))
 }
 
-const rounds = (ensemble: Ensemble): number =>
+const countRounds = (ensemble: Ensemble): number =>
   ensemble.takeTranscript().filter((line) => line.includes('prepare')).length
 
-test('the entries that wait for a hanging disk are bounded while the other replicas commit', () => {
+test('the entry backlog of a hung disk stays bounded while the other replicas commit', () => {
   const ensemble = withHungDisk()
 
   const { log, writes, active } = ensemble.actor(3).state
@@ -49,9 +49,9 @@ test('the entries that wait for a hanging disk are bounded while the other repli
   assert.ok(log.last - log.start <= limits.backlogEntriesMax + limits.retainedEntriesMax + 2)
 })
 
-test('the bytes that wait for a hanging disk are bounded', () => {
-  const large = { backlogBytesMax: 1000 }
-  const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: large }, 1, 2, 3)
+test('the byte backlog of a hung disk stays bounded', () => {
+  const byteLimits = { backlogBytesMax: 1000 }
+  const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: byteLimits }, 1, 2, 3)
 
   ensemble.actor(3).slow = true
   for (let i = 0; i < 20; i++) {
@@ -94,19 +94,20 @@ test('a joiner whose disk lags requests no chunks and starts no rounds', () => {
 
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'fetch')
+
   const actor = ensemble.actor(3)
   actor.slow = true
   ensemble.takeTranscript()
   ensemble.pass(20_000)
   assert.is(actor.state.partial?.bytes, 120)
-  assert.is(rounds(ensemble), 0)
+  assert.is(countRounds(ensemble), 0)
 
   ensemble.sync(3, actor.waiting.length - 1)
   ensemble.pass(10)
   assert.is(actor.state.partial?.bytes, 180)
 
   recover(ensemble)
-  assert.is(rounds(ensemble), 0)
+  assert.is(countRounds(ensemble), 0)
   assertAllHave(ensemble, 'a b c d e f g h')
 })
 
@@ -148,6 +149,7 @@ test('a joiner whose disk lags does not ask again for chunks that are late', () 
   const { state } = ensemble.actor(3)
   ensemble.lose = (to, _, { type }) => to === 3 && type === 'snapshot' && state.partial?.bytes === 120
   ensemble.deliver()
+
   ensemble.takeTranscript()
   ensemble.pass(1000)
   assert.not(ensemble.takeTranscript().some((line) => line.startsWith('3: fetch')))
@@ -186,35 +188,35 @@ test('a joiner with a slow disk can receive a snapshot larger than its backlog l
 test('a slow disk is reported once', () => {
   const { notices } = withHungDisk().actor(3)
 
-  const said = notices.filter(({ notice }) => notice === 'slow-disk')
+  const reports = notices.filter(({ notice }) => notice === 'slow-disk')
 
   assert.equal(
-    said.map((notice) => 'entries' in notice && notice.entries),
+    reports.map((notice) => 'entries' in notice && notice.entries),
     [limits.backlogEntriesMax + 1],
   )
 })
 
-test('a replica asks for no round while its disk hangs', () => {
+test('a replica requests no round while its disk hangs', () => {
   const ensemble = withHungDisk()
 
   ensemble.takeTranscript()
   ensemble.pass(20_000)
 
-  assert.is(rounds(ensemble), 0)
+  assert.is(countRounds(ensemble), 0)
   assert.ok(ensemble.actor(1).state.active)
 })
 
-test('when everything is stored, a replica returns with a single round', () => {
+test('a replica rejoins in a single round once its disk has caught up', () => {
   const ensemble = withHungDisk()
 
   ensemble.takeTranscript()
   recover(ensemble)
 
-  assert.is(rounds(ensemble), 1)
+  assert.is(countRounds(ensemble), 1)
   assertUpToDate(ensemble)
 })
 
-test('a replica returns only once all of its writes are stored', () => {
+test('a replica rejoins only after all of its writes are stored', () => {
   const ensemble = withHungDisk()
 
   ensemble.takeTranscript()
@@ -232,14 +234,14 @@ test('a replica whose PROMISE waits for its disk sends no REFUSE, because the la
 
   ensemble.inject(1, 2, { type: 'refuse', ...refusal })
   ensemble.pass(5000)
-  assert.is(rounds(ensemble), 1)
+  assert.is(countRounds(ensemble), 1)
 
   recover(ensemble)
   assert.not(ensemble.takeTranscript().some((line) => line.endsWith('room')))
   assertUpToDate(ensemble)
 })
 
-test('without a view, a replica whose disk has caught up asks for no round', () => {
+test('without a view, a replica whose disk has caught up requests no round', () => {
   const ensemble = withHungDisk()
 
   ensemble.input(3, { type: 'down' })
@@ -249,7 +251,7 @@ test('without a view, a replica whose disk has caught up asks for no round', () 
   assert.equal(ensemble.takeTranscript(), [])
 })
 
-test('a replica that asks for a round gives the coordinator the full takeover timeout', () => {
+test('a replica that requests a round gives the coordinator the full takeover timeout', () => {
   const ensemble = withHungDisk()
 
   ensemble.pass(20_000)
@@ -270,8 +272,8 @@ test('a replica whose disk has caught up coordinates a round itself if the coord
 })
 
 test('a joiner whose disk hangs gives up, and keeps the committed entries that it received', () => {
-  const keeping = { ...limits, retainedEntriesMax: 1000, chunkBytesMax: 240 }
-  const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: keeping }, 1, 2, 3)
+  const longRetention = { ...limits, retainedEntriesMax: 1000, chunkBytesMax: 240 }
+  const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: longRetention }, 1, 2, 3)
 
   ensemble.crash(3)
   ensemble.view([1, 2])
@@ -285,6 +287,7 @@ test('a joiner whose disk hangs gives up, and keeps the committed entries that i
   ensemble.deliverUntil(({ type }) => type === 'entries')
   ensemble.actor(3).slow = true
   ensemble.deliver()
+
   const { joiner, commit, backlog } = ensemble.actor(3).state
   assert.is(joiner, null)
   assert.ok(backlog.entries <= 2 * limits.backlogEntriesMax && commit >= backlog.entries)
@@ -309,6 +312,7 @@ test('a replica keeps the entries that it must still ack, even if a write of an 
   ensemble.actor(3).slow = true
   ensemble.input(3, { type: 'wall', offsetMs: 5000 })
   ensemble.deliver()
+
   for (let i = 0; i < 10; i++) {
     ensemble.submit(1, 'word')
     ensemble.deliver()
@@ -326,6 +330,7 @@ test('a replica that leaves its epoch because of a slow disk sets `possible` to 
   ensemble.submit(1, 'word')
   ensemble.deliver(1)
   ensemble.actor(3).slow = true
+
   const body = { type: 'tick', timeMs: 1 } as const
   const { ballot } = state.epoch
   for (let i = 0; i < 3; i++) {

@@ -35,7 +35,7 @@ export interface EnsembleOptions {
   /** A list of node ids implies the policy `majority`. */
   readonly voters: readonly number[] | VoterSet
 
-  /** Processes that may vote, although their nodes are not among `voters`. All others there are learners. */
+  /** Processes that may vote, although their nodes are not among `voters`. Other non-voters are learners. */
   readonly standbys?: readonly number[]
 
   readonly protocol?: Protocol | undefined
@@ -51,7 +51,7 @@ interface Partition {
   readonly queue: { readonly from: number; readonly bytes: Uint8Array; readonly message: Message }[]
 }
 
-/** Options of a program that runs these versions of the machine. `names` are those of the highest one. */
+/** Options for a build that supports these machine versions. `names` applies to the highest version. */
 export function runs(
   lowest: number,
   highest: number,
@@ -118,13 +118,16 @@ export class Ensemble {
 
   /** Starts a process, with its old disk if one is given. */
   start(id: number, changes: Partial<EngineOptions> = {}, disk = new Disk()): Actor {
-    const { voters: given, standbys = [], protocol = product, limits, timeouts } = this.#options
-    const voters: VoterSet = 'policy' in given ? given : { nodeids: given, policy: 'majority' }
+    const { voters: configuredVoters, standbys = [], protocol = product, limits, timeouts } = this.#options
+    const voters: VoterSet =
+      'policy' in configuredVoters ? configuredVoters : { nodeids: configuredVoters, policy: 'majority' }
+
     this.#lives += 1
     const incarnation = (id * 1000 + this.#lives) as Incarnation
     const machine = new ModelMachine()
     const stored = disk.load(machine, incarnation)
-    const made: EngineOptions = {
+
+    const options: EngineOptions = {
       self: { nodeid: id % 100, pid: id, incarnation },
       mayVote: voters.nodeids.includes(id % 100) || standbys.includes(id),
       voters,
@@ -140,8 +143,8 @@ export class Ensemble {
       stored,
     }
 
-    const engine = new protocol.Engine(made)
-    this.onStart(made, engine)
+    const engine = new protocol.Engine(options)
+    this.onStart(options, engine)
     const actor = new Actor(id, engine, machine, disk)
     this.actors.set(id, actor)
     this.#perform(actor, engine.start())
@@ -152,14 +155,14 @@ export class Ensemble {
     return actor
   }
 
-  /** Ends a process as a power failure would, and returns its disk. */
+  /** Kills a process as a power failure would, and returns its disk. */
   crash(id: number): Disk {
     const { disk } = this.actor(id)
     this.actors.delete(id)
     return disk
   }
 
-  /** Replaces processes by new ones with empty disks. */
+  /** Replaces processes with new ones with empty disks. */
   restartBlank(...ids: readonly number[]): void {
     for (const id of ids) {
       this.crash(id)
@@ -168,21 +171,26 @@ export class Ensemble {
   }
 
   /**
-   * Creates a view for each group of ids. The earlier partitions of these members end, and all messages in
-   * flight there are lost. Other members are not notified.
+   * Creates a view for each group of ids. The members' previous partitions are dissolved, and their in-flight
+   * messages are lost. Other members are not notified.
    */
   view(...groups: readonly (readonly number[])[]): void {
     const ids = new Set(groups.flat())
     this.#partitions = this.#partitions.filter((partition) => !partition.ids.some((id) => ids.has(id)))
 
-    for (const each of groups) {
+    for (const groupIds of groups) {
       this.#rings += 1n
-      const partition = { ids: each, ring: { nodeid: each[0] as number, seq: this.#rings }, queue: [] }
+      const partition = {
+        ids: groupIds,
+        ring: { nodeid: groupIds[0] as number, seq: this.#rings },
+        queue: [],
+      }
       this.#partitions.push(partition)
-      const members = each.map((id) => this.actor(id).member)
+
+      const members = groupIds.map((id) => this.actor(id).member)
       members.sort(compareMembers)
       const nodeids = [...new Set(members.map(({ nodeid }) => nodeid))]
-      for (const id of each) {
+      for (const id of groupIds) {
         const left = this.#leftBefore(id, members)
         this.step(id, { type: 'view', members, left, ring: partition.ring, nodeids })
       }
@@ -194,7 +202,7 @@ export class Ensemble {
   /** Returns the members of the last view of `id` that are missing in `next`. */
   #leftBefore(id: number, next: readonly Member[]): Departed[] {
     const before = this.actor(id).state.view?.members ?? []
-    const left = before.filter((member) => !next.some((each) => sameMember(each, member)))
+    const left = before.filter((member) => !next.some((other) => sameMember(other, member)))
     return left.map((member) => ({ ...member, reason: this.reasonFor(id) }))
   }
 
@@ -210,9 +218,10 @@ export class Ensemble {
 
   /** Delivers direct messages until none is in flight, or until `count` were delivered. */
   deliverDirect(count = Number.POSITIVE_INFINITY): void {
-    for (let left = count; left > 0; left--) {
+    for (let remaining = count; remaining > 0; remaining--) {
       const next = this.direct.shift()
       if (next === undefined) return
+
       const { from, to, message } = next
       this.input(to, { type: 'direct', received: { from: this.actor(from).state.self, message } })
     }
@@ -234,11 +243,11 @@ export class Ensemble {
   }
 
   /** Forces a round at a member, as an operator does. */
-  force(id: number, what: Partial<Force>): void {
-    this.input(id, { type: 'force', force: { missing: [], logOf: null, voters: null, ...what } })
+  force(id: number, overrides: Partial<Force>): void {
+    this.input(id, { type: 'force', force: { missing: [], logOf: null, voters: null, ...overrides } })
   }
 
-  /** Orders a member to replace the voters that it knows by `to`. */
+  /** Asks a member to change the voter set to `to`. */
   change(id: number, to: readonly number[]): void {
     this.input(id, { type: 'change', change: { from: this.actor(id).state.voters.nodeids, to } })
   }
@@ -255,36 +264,37 @@ export class Ensemble {
       if (partition === undefined) return
       this.#deliverNext(partition)
     }
+
     if (count === 10_000) throw new Error('The engines send messages without end')
   }
 
-  /** Delivers all messages before the first one for which `wanted` returns true. */
-  deliverUntil(wanted: (message: Message, from: number) => boolean): void {
+  /** Delivers all messages before the first one for which `matches` returns true. */
+  deliverUntil(matches: (message: Message, from: number) => boolean): void {
     for (;;) {
       const partition = this.#partitions.find(({ queue }) => queue.length > 0)
       const next = partition?.queue[0]
       if (partition === undefined || next === undefined) throw new Error('The expected message was not sent')
-      if (wanted(next.message, next.from)) return
+      if (matches(next.message, next.from)) return
       this.#deliverNext(partition)
     }
   }
 
   /** Lets time pass. Meanwhile, messages are delivered and timers fire. */
   pass(ms: number): void {
-    const end = this.now + ms
+    const untilMs = this.now + ms
     this.deliver()
-    while (this.#fireNext(end)) this.deliver()
-    this.now = end
+    while (this.#fireNext(untilMs)) this.deliver()
+    this.now = untilMs
   }
 
-  /** Like `pass`, but each message takes `takesMs` to deliver. The next message waits until then. */
-  passSlowly(ms: number, takesMs: (message: Message) => number): void {
-    for (const end = this.now + ms; this.now < end; ) {
+  /** Like `pass`, but each message takes `latencyMs` to deliver. The next message waits until then. */
+  passSlowly(ms: number, latencyMs: (message: Message) => number): void {
+    for (const untilMs = this.now + ms; this.now < untilMs; ) {
       const partition = this.#partitions.find(({ queue }) => queue.length > 0)
       const next = partition?.queue[0]
-      const then = this.now + (next === undefined ? 1 : takesMs(next.message))
-      while (this.#fireNext(then));
-      this.now = then
+      const arrivalMs = this.now + (next === undefined ? 1 : latencyMs(next.message))
+      while (this.#fireNext(arrivalMs));
+      this.now = arrivalMs
       if (partition !== undefined) this.#deliverNext(partition)
     }
   }
@@ -331,13 +341,14 @@ export class Ensemble {
 
   /**
    * Advances `now` to the next deadline of any engine, and tells the engine. Returns false if none is due by
-   * `end`.
+   * `untilMs`.
    */
-  #fireNext(end: number): boolean {
-    const due = [...this.actors.values()].filter(({ hung }) => !hung)
-    due.sort((a, b) => a.engine.deadlineMs - b.engine.deadlineMs)
-    const [next] = due
-    if (next === undefined || next.engine.deadlineMs > end) return false
+  #fireNext(untilMs: number): boolean {
+    const runningActors = [...this.actors.values()].filter(({ hung }) => !hung)
+    runningActors.sort((a, b) => a.engine.deadlineMs - b.engine.deadlineMs)
+    const [next] = runningActors
+    if (next === undefined || next.engine.deadlineMs > untilMs) return false
+
     this.now = Math.max(this.now, next.engine.deadlineMs)
     this.input(next.id, { type: 'time' })
     return true
@@ -354,8 +365,10 @@ export class Ensemble {
   #deliverNext({ ids, queue }: Partition): void {
     const next = queue.shift()
     if (next === undefined) return
+
     const decoded = decodeMessage(next.bytes)
     if (!decoded.ok) throw new Error(`A message cannot be decoded: ${decoded.reason}`)
+
     const { message, incarnation } = decoded
     const from = { nodeid: next.from % 100, pid: next.from, incarnation }
     for (const id of ids) {
@@ -395,11 +408,11 @@ export class Ensemble {
 
 // Helpers for tests of catching up
 
-/** Number of lines that begin with `start`. */
-export const count = (lines: readonly string[], start: string): number =>
-  lines.filter((line) => line.startsWith(start)).length
+/** Number of lines that start with `prefix`. */
+export const count = (lines: readonly string[], prefix: string): number =>
+  lines.filter((line) => line.startsWith(prefix)).length
 
-/** Creates a group whose node 3 lacks eight words and is in a view of its own. */
+/** Creates a group whose node 3 lacks eight words and is alone in its view. */
 export function withNode3Behind(
   limits: Partial<ReplicaLimits> = {},
   protocol?: Protocol,
@@ -409,6 +422,7 @@ export function withNode3Behind(
   const ensemble = Ensemble.running(options, 1, 2, 3)
   ensemble.view([1, 2], [3])
   ensemble.deliver()
+
   for (const word of 'abcdefgh') {
     ensemble.submit(1, word)
     ensemble.deliver()

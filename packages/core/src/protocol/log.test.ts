@@ -37,7 +37,7 @@ test('the memory of a forgotten payload is released, even if only a few are forg
   assert.is(log.bytes, 1024)
 })
 
-test('short entries do not keep the buffers alive that they arrived in', () => {
+test('short entries do not retain the buffers that they arrived in', () => {
   const log = new Log()
   const fields = { origin: 1 as Incarnation, session: 1, first: 1, count: 1, lowest: 1, timeMs: 0 }
   const bodyAt = (index: number) =>
@@ -46,7 +46,7 @@ test('short entries do not keep the buffers alive that they arrived in', () => {
   for (let index = 1; index <= 1000; index++) {
     const encoded = encodeBody(bodyAt(index))
 
-    // As a message in Node's pool of 8 KiB, whose other contents are garbage.
+    // Mimics a message that is a slice of Node's 8 KiB buffer pool.
     const payload = new Uint8Array(8192).subarray(0, encoded.length)
     payload.set(encoded)
     log.append(decodeBody(payload) as EntryBody, payload)
@@ -57,8 +57,9 @@ test('short entries do not keep the buffers alive that they arrived in', () => {
     entries.flatMap(({ body, payload }) => [payload.buffer, (body as CommandsBody).commands.buffer]),
   )
   assert.ok([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0) < 1.5 * log.bytes)
-  for (const [place, { body, payload }] of entries.entries()) {
-    assert.equal([body, payload], [bodyAt(place + 1), encodeBody(bodyAt(place + 1))])
+
+  for (const [offset, { body, payload }] of entries.entries()) {
+    assert.equal([body, payload], [bodyAt(offset + 1), encodeBody(bodyAt(offset + 1))])
   }
 })
 

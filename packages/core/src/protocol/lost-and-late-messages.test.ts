@@ -1,5 +1,5 @@
 // Tests of how replicas handle lost, late and unexpected messages. The random runs of `npm run simulate`
-// rarely reveal mistakes in this handling. Some mistakes only delay the group, because another round begins
+// rarely reveal mistakes in this handling. Some mistakes only delay the group, because another round starts
 // after a timeout.
 
 import { suite } from 'uvu'
@@ -48,6 +48,7 @@ testRule(
 
     ensemble.view(all)
     ensemble.deliverUntil(({ type }, from) => type === 'promise' && from === 2)
+
     const { log } = ensemble.actor(2).state
     const promised = log.last
     ensemble.inject(2, 3, late)
@@ -77,8 +78,8 @@ testRule(
     const ensemble = running(protocol)
 
     // Node 1 appends two entries that the others miss. Nodes 2 and 3 append and commit another entry.
-    const alone = (to: number, from: number): boolean => (to === 1) !== (from === 1)
-    ensemble.lose = alone
+    const isolatesNode1 = (to: number, from: number): boolean => (to === 1) !== (from === 1)
+    ensemble.lose = isolatesNode1
     ensemble.submit(1, 'lost')
     ensemble.submit(1, 'too')
     ensemble.submit(2, 'committed')
@@ -95,7 +96,7 @@ testRule(
 
 testRule(
   test,
-  'a replica that missed a PROMISE sends REFUSE, which starts a round at once',
+  'a replica that missed a PROMISE sends REFUSE, which starts a round immediately',
   'refuse-ignored',
   (protocol) => {
     const ensemble = Ensemble.started({ voters: all, protocol }, ...all)
@@ -110,7 +111,7 @@ testRule(
   },
 )
 
-testRule(test, 'a late PROMISE starts a round at once', 'late-promise-ignored', (protocol) => {
+testRule(test, 'a late PROMISE starts a round immediately', 'late-promise-ignored', (protocol) => {
   const ensemble = running(protocol)
 
   ensemble.actor(3).slow = true
@@ -128,16 +129,19 @@ testRule(test, 'a late PROMISE starts a round at once', 'late-promise-ignored', 
 })
 
 /** Node 3 lacks two words that nodes 1 and 2 have: a committed one and an uncommitted one. */
-function behind(protocol?: Protocol): Ensemble {
+function withMissingEntries(protocol?: Protocol): Ensemble {
   const ensemble = running(protocol)
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   ensemble.submit(1, 'committed')
   ensemble.deliver()
+
   for (const id of [1, 2]) ensemble.actor(id).slow = true
   ensemble.submit(1, 'uncommitted')
   ensemble.deliver()
   for (const id of [1, 2]) ensemble.actor(id).slow = false
+
   ensemble.view(all)
   for (const id of [1, 2]) ensemble.sync(id)
   ensemble.deliverUntil(({ type }) => type === 'install')
@@ -148,14 +152,14 @@ function behind(protocol?: Protocol): Ensemble {
 const isEntries = ({ type }: Message): boolean => type === 'entries'
 
 testRule(test, 'a joiner commits no more than its donor has committed', 'donor-beyond-commit', (protocol) => {
-  const ensemble = behind(protocol)
+  const ensemble = withMissingEntries(protocol)
 
   ensemble.deliverUntil(isEntries)
   ensemble.deliver(1)
 
-  const donor = ensemble.actor(1).state.commit
-  const joiner = ensemble.actor(3).state.commit
-  assert.ok(joiner <= donor, `the joiner has committed ${joiner}, the donor ${donor}`)
+  const donorCommit = ensemble.actor(1).state.commit
+  const joinerCommit = ensemble.actor(3).state.commit
+  assert.ok(joinerCommit <= donorCommit, `the joiner has committed ${joinerCommit}, the donor ${donorCommit}`)
 })
 
 testRule(
@@ -163,9 +167,10 @@ testRule(
   "a joiner ignores entries that do not continue its log's chain",
   'transfer-chain-unchecked',
   (protocol) => {
-    const ensemble = behind(protocol)
+    const ensemble = withMissingEntries(protocol)
 
     ensemble.deliverUntil(isEntries)
+
     const { commit, promised } = ensemble.actor(3).state
     const body: TickBody = { type: 'tick', timeMs: 7 }
     const entries = [{ body, payload: encodeBody(body) }]
@@ -204,7 +209,7 @@ testRule(test, 'a joiner starts no takeover while it makes progress', 'takeover-
   assert.not(ensemble.takeTranscript().some((line) => line.startsWith('3: prepare')))
 })
 
-testRule(test, 'a learner cuts entries that the voters never received', 'tail-not-cut', (protocol) => {
+testRule(test, 'a learner truncates entries that the voters never received', 'tail-not-cut', (protocol) => {
   const ensemble = Ensemble.running({ voters: all, protocol }, 1, 2, 3, 4, 5)
 
   ensemble.lose = (to, _, { type }) => type === 'propose' && to < 4
@@ -247,6 +252,7 @@ testRule(
     ensemble.deliver()
     ensemble.submit(2, 'stored')
     ensemble.deliverUntil(({ type }, from) => type === 'ack' && from === 2)
+
     ensemble.lose = () => false
     ensemble.crash(3)
 

@@ -1,4 +1,4 @@
-// When a replica sends commands and ticks, and when it sends commands again (R5.19, R10.2 to R10.5).
+// Tests when a replica sends commands and ticks, and when it resends commands (R5.19, R10.2 to R10.5).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -7,7 +7,7 @@ import { Ensemble } from './ensemble.test-support.ts'
 import { testRule } from './test-rule.test-support.ts'
 
 const test = suite('proposals')
-const proposals = (ensemble: Ensemble, id: number): string[] =>
+const takeProposals = (ensemble: Ensemble, id: number): string[] =>
   ensemble.takeTranscript().filter((line) => line.startsWith(`${id}: propose`))
 
 testRule(
@@ -39,43 +39,54 @@ test('a command withdrawn before it is sent leaves no gap in the numbers', () =>
 test('commands wait for a larger batch while others are in flight', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
-  const sent = (...commands: readonly string[]): number => {
+  const submitAndCountProposals = (...commands: readonly string[]): number => {
     ensemble.submit(3, ...commands)
-    return proposals(ensemble, 3).length
+    return takeProposals(ensemble, 3).length
   }
+
   // When `a` and `b` are in flight, `c` waits for another command.
-  assert.equal([sent('a'), sent('b'), sent('c'), sent('d')], [1, 1, 0, 1])
-  assert.is(sent('e'), 0)
+  assert.equal(
+    [
+      submitAndCountProposals('a'),
+      submitAndCountProposals('b'),
+      submitAndCountProposals('c'),
+      submitAndCountProposals('d'),
+    ],
+    [1, 1, 0, 1],
+  )
+  assert.is(submitAndCountProposals('e'), 0)
 
   ensemble.deliver()
   assert.is(ensemble.words(1), 'a b c d e')
 
   ensemble.takeTranscript()
   const long = 'f'.repeat(200)
-  assert.is(sent(...Array(100).fill('short')), 1)
+  assert.is(submitAndCountProposals(...Array(100).fill('short')), 1)
+
   // While 100 commands are in flight, the next ones are sent once there are 100 of them, or 16 KiB (82 long
   // commands).
-  assert.equal([sent(...Array(81).fill(long)), sent(long)], [0, 1])
+  assert.equal([submitAndCountProposals(...Array(81).fill(long)), submitAndCountProposals(long)], [0, 1])
 })
 
-test('in a new epoch, commands without a result are sent again, unless they are already in the log', () => {
+test('pending commands are resent in a new epoch, unless they are already in the log', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   for (const id of [1, 2, 3]) ensemble.actor(id).slow = true
   ensemble.submit(3, 'stands')
   ensemble.deliver()
   ensemble.submit(3, 'lost')
+
   for (const id of [1, 2, 3]) ensemble.actor(id).slow = false
   ensemble.view([1, 2, 3])
   for (const id of [1, 2, 3]) ensemble.sync(id)
   ensemble.takeTranscript()
   ensemble.deliver()
 
-  assert.equal(proposals(ensemble, 3), ['3: propose commands'])
+  assert.equal(takeProposals(ensemble, 3), ['3: propose commands'])
   assert.is(ensemble.words(1), 'stands lost')
 })
 
-test('commands that had no effect, because an earlier one was missing, are sent again at most once per epoch', () => {
+test('commands that were skipped because of a gap are resent at most once per epoch', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   for (const id of [1, 2]) ensemble.actor(id).slow = true
@@ -83,26 +94,27 @@ test('commands that had no effect, because an earlier one was missing, are sent 
   ensemble.submit(3, 'two')
   ensemble.deliver()
   ensemble.takeTranscript()
+
   const applied = {
     ...ensemble.actor(3).machine.report(ensemble.actor(3).state.self.incarnation),
     firstPassedOver: 2,
   }
   ensemble.input(3, applied)
-  assert.equal(proposals(ensemble, 3), ['3: propose commands'])
+  assert.equal(takeProposals(ensemble, 3), ['3: propose commands'])
 
   ensemble.input(3, applied)
-  assert.equal(proposals(ensemble, 3), [])
+  assert.equal(takeProposals(ensemble, 3), [])
 })
 
 /** An epoch that commits nothing, because the disks of nodes 1 and 2 hang. */
-function stuck(limits: Partial<ReplicaLimits>): Ensemble {
+function withStalledEpoch(limits: Partial<ReplicaLimits>): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits }, 1, 2, 3)
   for (const id of [1, 2]) ensemble.actor(id).slow = true
   return ensemble
 }
 
 test('an epoch that commits nothing receives a bounded number of entries', () => {
-  const ensemble = stuck({ uncommittedEntriesMax: 5 })
+  const ensemble = withStalledEpoch({ uncommittedEntriesMax: 5 })
 
   for (let number = 1; number <= 50; number++) {
     ensemble.submit(3, `w${number}`)
@@ -121,7 +133,7 @@ test('an epoch that commits nothing receives a bounded number of entries', () =>
 })
 
 test('an epoch that commits nothing receives only one tick, even if timers have been due for an hour', () => {
-  const ensemble = stuck({})
+  const ensemble = withStalledEpoch({})
 
   for (const id of [1, 2, 3]) ensemble.actor(id).state.nextTimerMs = 0
   ensemble.pass(3_600_000)
@@ -165,14 +177,14 @@ test('ticks do not count towards the limit of uncommitted commands', () => {
 })
 
 // A command is sent only if its number is in the window (R10.5). The window has `openCommandsMax` numbers. It
-// begins with the number of the oldest command that still waits for its result.
+// starts with the number of the oldest command that still waits for its result.
 
 test('commands beyond the window wait until lower ones are applied', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
-
   for (const id of [1, 2, 3]) ensemble.start(id).machine.openCommandsMax = 2
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   ensemble.submit(1, 'a', 'b', 'c', 'd', 'e')
   const { open, waiting } = ensemble.actor(1).state
   assert.equal([open.size, waiting.size], [2, 3])
@@ -181,13 +193,14 @@ test('commands beyond the window wait until lower ones are applied', () => {
   assert.is(ensemble.words(3), 'a b c d e')
 })
 
-test('commands that are sent again respect a window that has become smaller', () => {
+test('resent commands respect a window that has shrunk', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.lose = (_, __, { type }) => type === 'propose'
   ensemble.submit(1, 'a', 'b', 'c', 'd', 'e')
   ensemble.deliver()
   ensemble.lose = () => false
+
   for (const id of [1, 2, 3]) ensemble.actor(id).machine.openCommandsMax = 2
   ensemble.input(1, ensemble.actor(1).machine.report(ensemble.actor(1).state.self.incarnation))
   ensemble.view([1, 2, 3])

@@ -25,8 +25,8 @@ test('a donor that no longer has the entries sends a snapshot, and no more chunk
   ensemble.deliver()
   assertAllHave(ensemble, 'a b c d e f g h')
 
-  const said = ensemble.takeTranscript().filter((line) => /^[13]: (snapshot|fetch|entries)/.test(line))
-  assert.equal(said.slice(0, 4), [
+  const transcript = ensemble.takeTranscript().filter((line) => /^[13]: (snapshot|fetch|entries)/.test(line))
+  assert.equal(transcript.slice(0, 4), [
     '3: fetch from 1',
     '1: snapshot at 10, bytes from 0',
     '1: snapshot at 10, bytes from 60',
@@ -35,7 +35,7 @@ test('a donor that no longer has the entries sends a snapshot, and no more chunk
 })
 
 /**
- * No FETCH of node 3 arrives until the epoch's first two entries are committed. So the snapshot contains
+ * No FETCH of node 3 arrives until the epoch's first two entries are committed, so the snapshot contains
  * them.
  */
 function snapshotBeyondBase(protocol?: Protocol): Ensemble {
@@ -45,6 +45,7 @@ function snapshotBeyondBase(protocol?: Protocol): Ensemble {
   ensemble.deliver()
   ensemble.submit(1, 'meanwhile')
   ensemble.deliver()
+
   ensemble.lose = () => false
   ensemble.takeTranscript()
   ensemble.pass(200)
@@ -58,10 +59,9 @@ testRule(
   (protocol) => {
     const ensemble = snapshotBeyondBase(protocol)
 
-    const said = ensemble.takeTranscript()
-
-    assert.is(count(said, '2: snapshot at 12'), 1)
-    assert.is(said.filter((line) => line.includes('refuse')).length, 0)
+    const transcript = ensemble.takeTranscript()
+    assert.is(count(transcript, '2: snapshot at 12'), 1)
+    assert.is(transcript.filter((line) => line.includes('refuse')).length, 0)
     assertAllHave(ensemble, 'a b c d e f g h meanwhile')
   },
 )
@@ -107,9 +107,9 @@ test('a partly received snapshot is kept across views and resumed', () => {
   ensemble.deliver()
   assert.is(ensemble.words(3), 'a b c d e f g h')
 
-  const said = ensemble.takeTranscript()
-  assert.is(count(said, '1: snapshot at 10, bytes from 0'), 0)
-  assert.is(count(said, '1: snapshot at 10, bytes from 120'), 1)
+  const transcript = ensemble.takeTranscript()
+  assert.is(count(transcript, '1: snapshot at 10, bytes from 0'), 0)
+  assert.is(count(transcript, '1: snapshot at 10, bytes from 120'), 1)
 })
 
 test('a snapshot starts over if its donor is gone and the other donors have encoded fewer bytes than the joiner has received', () => {
@@ -147,8 +147,8 @@ test('a partly received snapshot of a diverged state is replaced by that of anot
   ensemble.lose = (_, __, { type }) => type === 'ack'
   ensemble.view([1, 2, 3])
   const { state } = ensemble.actor(3)
-  const whole = ensemble.actor(2).machine.snapshot().length
-  ensemble.deliverUntil(({ type }) => type === 'snapshot' && (state.partial?.bytes ?? 0) > whole)
+  const snapshotBytes = ensemble.actor(2).machine.snapshot().length
+  ensemble.deliverUntil(({ type }) => type === 'snapshot' && (state.partial?.bytes ?? 0) > snapshotBytes)
 
   // Node 2 encodes its whole snapshot for node 4.
   ensemble.start(4)
@@ -162,7 +162,7 @@ test('a partly received snapshot of a diverged state is replaced by that of anot
   assert.is(ensemble.words(3), 'a b c d e f g h')
 })
 
-test('a FETCH cannot make a donor encode much of a snapshot at once', () => {
+test('a FETCH cannot make a donor encode much of a snapshot in one step', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 20, chunksInFlightMax: 1 })
 
   ensemble.view([1, 2, 3])
@@ -174,13 +174,13 @@ test('a FETCH cannot make a donor encode much of a snapshot at once', () => {
   const { donor } = ensemble.actor(1).state
   assert.ok(fetch && donor)
 
-  const made = donor.chunks.length
+  const chunkCount = donor.chunks.length
   for (const bytes of [60, 1e9]) {
     ensemble.actor(1).state.installed?.chunksFor.splice(0)
     ensemble.inject(1, 3, { ...fetch, partial: { ...donor.at, bytes } })
   }
 
-  assert.is(donor.chunks.length, made)
+  assert.is(donor.chunks.length, chunkCount)
 })
 
 test('a joiner drops a partly received snapshot once it has received the entries instead', () => {
@@ -190,9 +190,9 @@ test('a joiner drops a partly received snapshot once it has received the entries
   const versions = { protocol: 1, machine: 1, names: [] }
   const { self, source } = ensemble.actor(1).state
   const donor = self.incarnation
-
   state.partial = { at, versions, source, donor, bytes: 50, digest: new RunningDigest(), stalls: 0 }
   ensemble.actor(3).incoming.push(...new Uint8Array(50))
+
   ensemble.view([1, 2, 3])
   ensemble.deliver()
 
@@ -276,7 +276,7 @@ test('digests that were received before a snapshot do not confirm the restored s
   assert.is(state.source, source)
 })
 
-test('a very slow joiner does not make its donor keep the log for ever', () => {
+test('a very slow joiner does not make its donor keep the log forever', () => {
   const ensemble = withNode3Behind({
     retainedEntriesMax: 2,
     retainedBytesMax: 500,
@@ -309,38 +309,40 @@ test('a very slow joiner does not make its donor keep the log for ever', () => {
  * Returns a list that grows while the node runs: it gets an item for each step that completes a snapshot. The
  * item is true if the same step also makes this snapshot the current one.
  */
-function snapshotSteps(ensemble: Ensemble, id: number): boolean[] {
+function recordSnapshotSteps(ensemble: Ensemble, id: number): boolean[] {
   const { engine } = ensemble.actor(id)
   const step = engine.step.bind(engine)
-  const found: boolean[] = []
+  const steps: boolean[] = []
+
   engine.step = (input, nowMs) => {
     const outputs = step(input, nowMs)
-    const whole = input.type === 'compact' || outputs.some(({ type }) => type === 'restore')
-    if (whole) found.push(outputs.some((output) => output.type === 'persist' && output.snapshot !== null))
+    const completesSnapshot = input.type === 'compact' || outputs.some(({ type }) => type === 'restore')
+    if (completesSnapshot)
+      steps.push(outputs.some((output) => output.type === 'persist' && output.snapshot !== null))
     return outputs
   }
 
-  return found
+  return steps
 }
 
 test('the step that completes a snapshot also makes it the current one', () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2, chunkBytesMax: 60 })
-  const found = snapshotSteps(ensemble, 3)
+  const steps = recordSnapshotSteps(ensemble, 3)
 
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   const { commit, log } = ensemble.actor(3).state
   ensemble.step(3, { type: 'compact', at: { index: commit, chain: log.lastChain } })
 
-  assert.equal(found, [true, true])
+  assert.equal(steps, [true, true])
 })
 
 test("the write of a replica's own snapshot includes `commit`, and deletes no entries that are kept for joiners", () => {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 })
   const { state, disk } = ensemble.actor(1)
   const writes: PersistOutput[] = []
-
   disk.write = (write) => void writes.push(write)
+
   const at = { index: state.commit, chain: state.log.lastChain }
   ensemble.step(1, { type: 'compact', at })
 

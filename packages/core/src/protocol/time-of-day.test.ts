@@ -10,7 +10,7 @@ import { classifyClock, estimateTime } from './time.ts'
 
 const test = suite('time of day')
 
-const rightMs = Date.UTC(2026, 0)
+const trueTimeMs = Date.UTC(2026, 0)
 const hourMs = 3_600_000
 
 /** A group whose nodes read their wall clocks every second, as replicas do. */
@@ -25,16 +25,17 @@ class Nodes {
     this.errorsMs = { ...errorsMs }
     this.ensemble = new Ensemble({ voters: [1, 2, 3], ...options })
     for (const id of ids) this.ensemble.start(id, { wallOffsetMs: this.#offsetMs(id) })
+
     this.ensemble.view(ids)
     this.ensemble.deliver()
     this.ensemble.takeTranscript()
   }
 
-  /** Lets time pass. `each` is called every second, before the clocks are read. */
-  pass(seconds: number, each: (second: number) => void = () => {}): void {
+  /** Lets time pass. `onSecond` is called every second, before the clocks are read. */
+  pass(seconds: number, onSecond: (second: number) => void = () => {}): void {
     for (let second = 0; second < seconds; second++) {
       this.ensemble.pass(1000)
-      each(second)
+      onSecond(second)
       for (const id of this.ensemble.actors.keys()) {
         this.ensemble.input(id, { type: 'wall', offsetMs: this.#offsetMs(id) })
       }
@@ -47,7 +48,7 @@ class Nodes {
   get wrongMs(): number[] {
     return [...this.ensemble.actors.values()].map(({ state, machine }) => {
       state.nowMs = this.ensemble.now
-      return estimateTime(state) + machine.timeOfDay.offsetMs - rightMs - this.ensemble.now
+      return estimateTime(state) + machine.timeOfDay.offsetMs - trueTimeMs - this.ensemble.now
     })
   }
 
@@ -67,11 +68,11 @@ class Nodes {
   }
 
   #offsetMs(id: number): number {
-    return rightMs + (this.errorsMs[id] as number)
+    return trueTimeMs + (this.errorsMs[id] as number)
   }
 }
 
-const assertRight = (nodes: Nodes): void => assertAhead(nodes, 0)
+const assertAccurate = (nodes: Nodes): void => assertAhead(nodes, 0)
 
 /** Checks that the time of day at each node is this far ahead of the right time. */
 function assertAhead(nodes: Nodes, expectedMs: number): void {
@@ -86,17 +87,17 @@ testRule(
   'clocks-not-reported',
   (protocol) => {
     const nodes = new Nodes({ 1: -90_000, 2: -90_000, 3: -90_000 }, { protocol })
-
     assertAhead(nodes, -90_000)
 
     Object.assign(nodes.errorsMs, { 1: 0, 2: 0, 3: 0 })
     nodes.pass(1)
-    assertRight(nodes)
+    assertAccurate(nodes)
   },
 )
 
 test('if three clocks are corrected one after the other, the second correction changes the time of day', () => {
   const nodes = new Nodes({ 1: hourMs, 2: hourMs, 3: hourMs })
+
   for (const [id, expectedMs] of [
     [3, hourMs],
     [1, 0],
@@ -108,20 +109,19 @@ test('if three clocks are corrected one after the other, the second correction c
   }
 })
 
-for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -rightMs]) {
+for (const wrongMs of [-hourMs, hourMs, 2 ** 45, -trueTimeMs]) {
   for (const id of [1, 2, 3]) {
     test(`one wrong clock of three has no effect (node ${id}, ${wrongMs} ms ahead)`, () => {
       const nodes = new Nodes({ 1: 0, 2: 0, 3: 0, [id]: wrongMs })
-
-      assertRight(nodes)
+      assertAccurate(nodes)
 
       nodes.errorsMs[id] = 0
       nodes.pass(1)
-      assertRight(nodes)
+      assertAccurate(nodes)
 
       nodes.errorsMs[id] = wrongMs
       nodes.pass(1)
-      assertRight(nodes)
+      assertAccurate(nodes)
     })
   }
 }
@@ -133,7 +133,7 @@ test('the clock of a learner has no effect', () => {
   nodes.pass(20)
 
   assert.is(nodes.reports(), 0)
-  assertRight(nodes)
+  assertAccurate(nodes)
 })
 
 test("a learner on a voter's node does not hide the voter's clock", () => {
@@ -161,14 +161,14 @@ test('one wrong clock has no effect while another node is down', () => {
   nodes.errorsMs[1] = hourMs
   nodes.pass(1)
 
-  assertRight(nodes)
+  assertAccurate(nodes)
 })
 
 test('a new view updates the time of day from the wall clocks of its voters', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
   const disks = [1, 2, 3].map((id) => nodes.ensemble.crash(id))
 
-  for (const id of [1, 2, 3]) nodes.ensemble.start(id, { wallOffsetMs: rightMs + hourMs }, disks[id - 1])
+  for (const id of [1, 2, 3]) nodes.ensemble.start(id, { wallOffsetMs: trueTimeMs + hourMs }, disks[id - 1])
   nodes.ensemble.view([1, 2, 3])
   nodes.ensemble.deliver()
 
@@ -185,7 +185,7 @@ test('an idle group writes nothing while no clock changes', () => {
   assert.equal(nodes.ensemble.takeTranscript(), ['3! wrong-clock'])
 })
 
-test('differences of some milliseconds between the members cause no entries', () => {
+test('clock differences of a few milliseconds cause no entries', () => {
   const nodes = new Nodes({ 1: 0, 2: 30, 3: -30 })
 
   for (let round = 0; round < 20; round++) {
@@ -205,15 +205,17 @@ testRule(
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
     const { ensemble } = nodes
 
-    // After this command, the disks also store that the first VIEW entry is committed. So node 3 applies that
+    // After this command, the disks also store that the first VIEW entry is committed, so node 3 applies that
     // entry as soon as it restarts.
     ensemble.submit(1, 'word')
     ensemble.deliver()
+
     const disk = ensemble.crash(3)
     nodes.errorsMs[3] = hourMs
-    ensemble.start(3, { wallOffsetMs: rightMs + hourMs }, disk)
+    ensemble.start(3, { wallOffsetMs: trueTimeMs + hourMs }, disk)
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'install')
+
     for (const id of [1, 2]) ensemble.actor(id).slow = true
     nodes.pass(3)
     for (const id of [1, 2]) ensemble.sync(id)
@@ -229,7 +231,7 @@ testRule(
   'a PROMISE that waits for a slow disk causes no CLOCK entries',
   'clocks-read-before-the-disk',
   (protocol) => {
-    // With a shorter timeout, a second round would begin, for which the PROMISEs wait only briefly.
+    // With a shorter timeout, a second round would start, for which the PROMISEs wait only briefly.
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol, timeouts: { collectionMs: 500 } })
     const { ensemble } = nodes
 
@@ -250,7 +252,7 @@ testRule(
 
 testRule(
   test,
-  'a clock that is set again and again does not fill the log',
+  'a clock that is set repeatedly does not fill the log',
   'clock-reports-unlimited',
   (protocol) => {
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
@@ -266,7 +268,7 @@ testRule(
   },
 )
 
-test('an epoch that commits nothing receives at most one CLOCK entry of each voter', () => {
+test('an epoch that commits nothing receives at most one CLOCK entry per voter', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
 
   for (const id of [2, 3]) nodes.ensemble.actor(id).slow = true
@@ -279,10 +281,11 @@ test('an epoch that commits nothing receives at most one CLOCK entry of each vot
 
 /** Lets a participant propose a CLOCK entry for node `nodeid`. */
 function propose(ensemble: Ensemble, from: number, nodeid: number): void {
-  const timeMs = Math.floor(rightMs + ensemble.now)
+  const timeMs = Math.floor(trueTimeMs + ensemble.now)
   const body: ClockBody = { type: 'clock', timeMs, nodeid, aheadMs: hourMs }
   const { ballot } = ensemble.actor(from).state.epoch
   const message = { type: 'propose', ballot, body, payload: encodeBody(body) } as const
+
   for (const id of ensemble.actors.keys()) ensemble.inject(id, from, message)
   ensemble.deliver()
 }
@@ -340,7 +343,7 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
   const start = (id: number, errorMs: number): string[] => {
     nodes.errorsMs[id] = errorMs
-    ensemble.start(id, { wallOffsetMs: rightMs + errorMs }, disks[id - 1])
+    ensemble.start(id, { wallOffsetMs: trueTimeMs + errorMs }, disks[id - 1])
     ensemble.view([...ensemble.actors.keys()])
     nodes.pass(5)
     return [...ensemble.actors.values()].map(({ state }) => classifyClock(state))
@@ -352,7 +355,7 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
   assert.equal(start(2, 0), ['right', 'disputed'])
   assert.match(JSON.stringify(ensemble.actor(2).notices), 'either may be wrong')
   assert.equal(start(3, 0), ['wrong', 'right', 'right'])
-  assertRight(nodes)
+  assertAccurate(nodes)
 })
 
 test.run()

@@ -16,8 +16,8 @@ const test = suite('cluster time')
 
 const hourMs = 3_600_000
 
-/** Time of all wall clocks at the beginning of a test. */
-const beginMs = 1000
+/** Time of all wall clocks at the start of a test. */
+const startMs = 1000
 
 const running = (limits: Partial<ReplicaLimits> = {}): Ensemble =>
   Ensemble.running({ voters: [1, 2, 3], limits }, 1, 2, 3)
@@ -29,7 +29,7 @@ const timeAt = (ensemble: Ensemble, id: number): number => {
 }
 
 /** How far cluster time at a member is ahead of the time that has really passed. */
-const gainedMs = (ensemble: Ensemble, id: number): number => timeAt(ensemble, id) - ensemble.now - beginMs
+const gainedMs = (ensemble: Ensemble, id: number): number => timeAt(ensemble, id) - ensemble.now - startMs
 
 function setWall(ensemble: Ensemble, id: number, offsetMs: number): void {
   ensemble.input(id, { type: 'wall', offsetMs })
@@ -50,18 +50,19 @@ function assertNear(actual: number, expected: number): void {
 
 test('setting a wall clock forward or back does not change cluster time', () => {
   const ensemble = running()
-  for (const offsetMs of [beginMs + hourMs, beginMs - hourMs]) {
+
+  for (const offsetMs of [startMs + hourMs, startMs - hourMs]) {
     for (const id of [1, 2, 3]) {
       setWall(ensemble, id, offsetMs)
       passSeconds(ensemble, 10, id)
-      for (const each of [1, 2, 3]) assertNear(gainedMs(ensemble, each), 0)
+      for (const nodeid of [1, 2, 3]) assertNear(gainedMs(ensemble, nodeid), 0)
     }
   }
 })
 
 /** A new group whose nodes 1, 2 and so on have these wall clocks. */
 function groupWithWallClocks(...wallMs: readonly number[]): Ensemble {
-  const voters = wallMs.map((_, place) => place + 1)
+  const voters = wallMs.map((_, index) => index + 1)
   const ensemble = Ensemble.started({ voters }, ...voters)
   for (const id of voters) setWall(ensemble, id, wallMs[id - 1] as number)
   ensemble.view(voters)
@@ -69,31 +70,31 @@ function groupWithWallClocks(...wallMs: readonly number[]): Ensemble {
   return ensemble
 }
 
-const rightMs = Date.UTC(2026, 0)
+const trueTimeMs = Date.UTC(2026, 0)
 const oldMs = Date.UTC(2015, 0)
 
-test('cluster time begins with the wall clocks at bootstrap', () => {
+test('cluster time starts from the wall clocks at bootstrap', () => {
   assert.is(timeAt(groupWithWallClocks(5000, 5000, 5000), 2), 5000)
 })
 
 for (const wrongMs of [0, oldMs, Date.UTC(2036, 0), 2 ** 60]) {
   for (const wrongId of [1, 2, 3]) {
     test(`a wrong wall clock on node ${wrongId} has no effect at bootstrap (${wrongMs} ms since 1970)`, () => {
-      const walls = [rightMs, rightMs, rightMs].with(wrongId - 1, wrongMs)
+      const wallClocks = [trueTimeMs, trueTimeMs, trueTimeMs].with(wrongId - 1, wrongMs)
 
-      const ensemble = groupWithWallClocks(...walls)
+      const ensemble = groupWithWallClocks(...wallClocks)
 
-      for (const id of [1, 2, 3]) assert.is(timeAt(ensemble, id), rightMs)
+      for (const id of [1, 2, 3]) assert.is(timeAt(ensemble, id), trueTimeMs)
     })
   }
 }
 
-test('cluster time begins with the earlier of two wall clocks', () => {
-  for (const walls of [
-    [oldMs, rightMs],
-    [rightMs, oldMs],
+test('cluster time starts from the earlier of two wall clocks', () => {
+  for (const wallClocks of [
+    [oldMs, trueTimeMs],
+    [trueTimeMs, oldMs],
   ]) {
-    assert.is(timeAt(groupWithWallClocks(...walls), 1), oldMs)
+    assert.is(timeAt(groupWithWallClocks(...wallClocks), 1), oldMs)
   }
 })
 
@@ -103,6 +104,7 @@ test('a coordinator that lost its store does not set cluster time by its wall cl
   ensemble.crash(1)
   ensemble.view([2, 3])
   ensemble.deliver()
+
   ensemble.start(1, { wallOffsetMs: hourMs })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -117,6 +119,7 @@ test('a replica that restarts from a snapshot does not set cluster time by its w
   ensemble.crash(3)
   ensemble.view([1, 2])
   passSeconds(ensemble, 10, 1)
+
   ensemble.start(3)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -130,12 +133,13 @@ test('a replica that restarts from a snapshot does not set cluster time by its w
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
-test('a coordinator that restarts with its disk continues the time of the others', () => {
+test("a coordinator that restarts with its disk adopts the other members' cluster time", () => {
   const ensemble = running()
   const disk = ensemble.crash(1)
 
   ensemble.view([2, 3])
   ensemble.pass(60_000)
+
   ensemble.start(1, {}, disk)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
@@ -144,16 +148,16 @@ test('a coordinator that restarts with its disk continues the time of the others
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
-test('a member that ran on alone does not put cluster time forward when it rejoins the others', () => {
+test('a member that kept running alone does not advance cluster time when it rejoins', () => {
   const ensemble = running()
   const disks = [1, 2].map((id) => ensemble.crash(id))
 
   ensemble.view([3])
   ensemble.pass(60_000)
 
-  // The wall clocks of nodes 1 and 2 stood still for this minute.
-  for (const [place, disk] of disks.entries()) {
-    ensemble.start(1 + place, { wallOffsetMs: beginMs - 60_000 }, disk)
+  // The wall clocks of nodes 1 and 2 were stopped during this minute.
+  for (const [index, disk] of disks.entries()) {
+    ensemble.start(1 + index, { wallOffsetMs: startMs - 60_000 }, disk)
   }
 
   ensemble.view([1, 2], [3])
@@ -183,10 +187,10 @@ for (const { wrong, expected } of [
     const disks = [1, 2, 3].map((id) => ensemble.crash(id))
     ensemble.pass(10 * hourMs)
 
-    for (const [place, disk] of disks.entries()) {
-      const id = (place + 1) as 1 | 2 | 3
-      const offMs: number = (wrong as Record<number, number>)[id] ?? 0
-      ensemble.start(id, { wallOffsetMs: beginMs + offMs }, disk)
+    for (const [index, disk] of disks.entries()) {
+      const id = (index + 1) as 1 | 2 | 3
+      const errorMs: number = (wrong as Record<number, number>)[id] ?? 0
+      ensemble.start(id, { wallOffsetMs: startMs + errorMs }, disk)
     }
 
     ensemble.view([1, 2, 3])
@@ -214,8 +218,8 @@ test('one wrong wall clock has no effect after a restart of all members, even if
 
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
   ensemble.pass(10 * hourMs)
-  for (const [place, disk] of disks.entries()) {
-    ensemble.start(place + 1, { wallOffsetMs: place === 2 ? beginMs - hourMs : beginMs }, disk)
+  for (const [index, disk] of disks.entries()) {
+    ensemble.start(index + 1, { wallOffsetMs: index === 2 ? startMs - hourMs : startMs }, disk)
   }
 
   ensemble.view([1, 2, 3])
@@ -223,7 +227,7 @@ test('one wrong wall clock has no effect after a restart of all members, even if
   for (const id of [1, 2, 3]) assertNear(gainedMs(ensemble, id), 0)
 })
 
-test("a restarted member's wall clock does not put cluster time forward while others keep running, even if only the restarted one knows the newest epoch", () => {
+test("a restarted member's wall clock does not advance cluster time while others keep running, even if only the restarted one knows the newest epoch", () => {
   const ensemble = running()
 
   ensemble.pass(1000)
@@ -232,9 +236,10 @@ test("a restarted member's wall clock does not put cluster time forward while ot
   ensemble.lose = (to, _, { type }) => to !== 1 && type === 'install'
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   const disk = ensemble.crash(1)
   ensemble.lose = () => false
-  ensemble.start(1, { wallOffsetMs: beginMs + hourMs }, disk)
+  ensemble.start(1, { wallOffsetMs: startMs + hourMs }, disk)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
 
@@ -245,10 +250,10 @@ test('setting all wall clocks forward before a restart of all members does not c
   const ensemble = running()
 
   ensemble.pass(1000)
-  for (const id of [1, 2, 3]) setWall(ensemble, id, beginMs + 2 * hourMs)
+  for (const id of [1, 2, 3]) setWall(ensemble, id, startMs + 2 * hourMs)
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
-  for (const [place, disk] of disks.entries()) {
-    ensemble.start(place + 1, { wallOffsetMs: beginMs + 2 * hourMs }, disk)
+  for (const [index, disk] of disks.entries()) {
+    ensemble.start(index + 1, { wallOffsetMs: startMs + 2 * hourMs }, disk)
   }
 
   ensemble.view([1, 2, 3])
@@ -271,12 +276,12 @@ function jumpMs(ensemble: Ensemble, holder: number, other: number): number {
 
   assert.ok(ensemble.words(holder).endsWith('lease'))
 
-  const givenMs = machineMs(ensemble, holder)
+  const grantedMs = machineMs(ensemble, holder)
   const atMs = ensemble.now
   ensemble.pass(1000)
   ensemble.submit(other, 'word')
   ensemble.deliver()
-  return machineMs(ensemble, holder) - givenMs - (ensemble.now - atMs)
+  return machineMs(ensemble, holder) - grantedMs - (ensemble.now - atMs)
 }
 
 const participants = [1, 2, 3, 4]
@@ -296,7 +301,7 @@ for (const from of [2, 4]) {
   for (const aheadMs of [400_000, 2 ** 42]) {
     testRule(
       test,
-      `a TICK of ${from === 4 ? 'a learner' : 'a voter'} is dropped if its time is ${aheadMs} ms ahead`,
+      `a TICK from ${from === 4 ? 'a learner' : 'a voter'} is dropped if its time is ${aheadMs} ms ahead`,
       'time-leaps',
       (protocol) => {
         const ensemble = withLearner(protocol)
@@ -309,7 +314,7 @@ for (const from of [2, 4]) {
 
         for (const id of participants) {
           assert.is(ensemble.words(id), 'word word word word')
-          assertNear(machineMs(ensemble, id), ensemble.now + beginMs)
+          assertNear(machineMs(ensemble, id), ensemble.now + startMs)
         }
       },
     )
@@ -324,7 +329,7 @@ for (const submitter of participants) {
     ensemble.takeTranscript()
     ensemble.submit(submitter, 'word')
     ensemble.deliver()
-    assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
+    assertNear(machineMs(ensemble, 1), ensemble.now + startMs)
     assert.is(ensemble.takeTranscript().filter((line) => line.endsWith('probe')).length, 1)
 
     ensemble.submit(submitter, 'next')
@@ -336,13 +341,13 @@ for (const submitter of participants) {
 test('a timer fires on time after an idle hour', () => {
   const ensemble = withLearner()
 
-  for (const id of participants) ensemble.actor(id).state.nextTimerMs = beginMs + hourMs
+  for (const id of participants) ensemble.actor(id).state.nextTimerMs = startMs + hourMs
   ensemble.pass(hourMs - 1)
   assert.is(ensemble.actor(1).state.commit, 1)
 
   ensemble.pass(2)
   assert.is(ensemble.actor(1).state.commit, 2)
-  assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
+  assertNear(machineMs(ensemble, 1), ensemble.now + startMs)
 })
 
 for (const id of participants) {
@@ -356,8 +361,8 @@ for (const id of participants) {
     ensemble.deliver()
 
     assert.is(ensemble.words(1), 'word')
-    assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
-    assertNear(timeAt(ensemble, id), ensemble.now + beginMs)
+    assertNear(machineMs(ensemble, 1), ensemble.now + startMs)
+    assertNear(timeAt(ensemble, id), ensemble.now + startMs)
   })
 }
 
@@ -372,7 +377,7 @@ test('PROBEs do not repeat endlessly if a clock has leapt half a millisecond fur
   assert.is(ensemble.words(1), 'word')
 })
 
-test('an epoch begins with the correct time although one monotonic clock has leapt by a year', () => {
+test('an epoch starts with the correct time although one monotonic clock has leapt by a year', () => {
   for (const id of participants) {
     const ensemble = withLearner()
     const { state } = ensemble.actor(id)
@@ -381,7 +386,7 @@ test('an epoch begins with the correct time although one monotonic clock has lea
     ensemble.view(participants)
     ensemble.deliver()
 
-    assertNear(machineMs(ensemble, 1), ensemble.now + beginMs)
+    assertNear(machineMs(ensemble, 1), ensemble.now + startMs)
   }
 })
 
@@ -403,7 +408,7 @@ test('an INSTALL that does not come from the coordinator does not set the time',
 
   ensemble.deliver()
 
-  for (const id of participants) assertNear(machineMs(ensemble, id), ensemble.now + beginMs)
+  for (const id of participants) assertNear(machineMs(ensemble, id), ensemble.now + startMs)
 })
 
 /**
@@ -467,8 +472,9 @@ for (const isCompacted of [false, true]) {
     for (const id of [1, 2]) ensemble.start(id, {}, disks[id - 1])
     ensemble.start(3)
     ensemble.view([1, 2, 3])
-    const takesMs = ({ type }: Message): number => (type === 'entries' || type === 'snapshot' ? 100 : 0.1)
-    while (!ensemble.actor(3).state.active) ensemble.passSlowly(100, takesMs)
+
+    const latencyMs = ({ type }: Message): number => (type === 'entries' || type === 'snapshot' ? 100 : 0.1)
+    while (!ensemble.actor(3).state.active) ensemble.passSlowly(100, latencyMs)
     ensemble.deliver()
 
     assert.ok(jumpMs(ensemble, 3, 1) <= 1)
@@ -507,14 +513,15 @@ function restartWith(
   const first = ensemble.crash(3)
   ensemble.pass(hourMs)
   install(ensemble, 1, 2)
+
   const disks = [ensemble.crash(1), ensemble.crash(2), first]
   ensemble.pass(hourMs)
   for (const id of ids) {
-    ensemble.start(id, { wallOffsetMs: beginMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
+    ensemble.start(id, { wallOffsetMs: startMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
   }
 
   install(ensemble, ...ids)
-  return (ensemble.actor(wrongId).state.installed?.install.timeMs as number) - ensemble.now - beginMs
+  return (ensemble.actor(wrongId).state.installed?.install.timeMs as number) - ensemble.now - startMs
 }
 
 const majorities = [
@@ -551,23 +558,24 @@ testRule(
 
 testRule(
   test,
-  'a restore depends neither on the clock of one host, nor on that of the backup',
+  "a restore trusts neither a single host's clock nor the backup's clock",
   'restore-trusts-old-clock',
   (protocol) => {
     for (const oldErrorMs of [0, dayMs, -dayMs]) {
       for (const errorMs of [0, dayMs, -dayMs]) {
         const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
 
-        setWall(ensemble, 1, beginMs + oldErrorMs)
+        setWall(ensemble, 1, startMs + oldErrorMs)
         write(ensemble, 1)
 
-        // A restored storage has no epoch (R5.35).
+        // A restored data directory has no epoch (R5.35).
         Object.assign(ensemble.actor(1).state, { epoch: { ballot: noBallot, participants: [] } })
         ensemble.input(1, { type: 'save' })
         const disk = ensemble.crash(1)
         for (const id of [2, 3]) ensemble.crash(id)
         ensemble.pass(hourMs)
-        ensemble.start(1, { wallOffsetMs: beginMs + errorMs }, disk)
+
+        ensemble.start(1, { wallOffsetMs: startMs + errorMs }, disk)
         for (const id of [2, 3]) ensemble.start(id)
         install(ensemble, 1, 2, 3)
 
@@ -580,7 +588,7 @@ testRule(
 
 testRule(
   test,
-  'one of two clocks cannot take a new epoch into the future',
+  'one fast clock out of two cannot move a new epoch into the future',
   'epoch-takes-later-time',
   (protocol) => {
     const ensemble = withLearner(protocol)
@@ -605,7 +613,7 @@ testRule(test, 'restarted voters outvote a clock that has leapt', 'survivor-sets
 
 testRule(
   test,
-  'a lease keeps its length after a clock has drifted for an idle day',
+  'a lease keeps its duration after a clock has drifted for an idle day',
   'skew-ignored',
   (protocol) => {
     for (const ids of [participants, [1, 2]]) {
@@ -660,7 +668,7 @@ test('with votequorum, the clock of a voter that has handed over still protects 
   ensemble.deliver()
   ensemble.start(2, {}, ensemble.crash(2))
   meet(ensemble, [1], [2])
-  ensemble.start(1, { wallOffsetMs: beginMs + 30 * dayMs }, ensemble.crash(1))
+  ensemble.start(1, { wallOffsetMs: startMs + 30 * dayMs }, ensemble.crash(1))
   meet(ensemble, [1, 2])
 
   assertNear(gainedMs(ensemble, 1), 0)

@@ -30,16 +30,16 @@ export const counter = defineMachine({
       state.value -= by
       throw new Error('a bug')
     },
-    recurse: (_state, depth: number): number => 1 + endless(depth),
+    recurse: (_state, depth: number): number => 1 + recurseForever(depth),
   },
 })
 
-const endless = (depth: number): number => 1 + endless(depth + 1)
+const recurseForever = (depth: number): number => 1 + recurseForever(depth + 1)
 
 export type CounterReplica = Replica<typeof counter>
 
-/** Ends a test that hangs. No single step takes this long, even on a busy host. */
-const limitMs = 120_000
+/** Timeout for a hung test. No single step takes this long, even on a busy host. */
+const timeoutMs = 120_000
 
 export class Cluster {
   readonly network: MemoryNetwork
@@ -59,7 +59,7 @@ export class Cluster {
       voters: this.nodes,
       ...options,
       // Reads wait for a majority, however slow the host is.
-      timeouts: { noQuorumMs: limitMs, ...options.timeouts },
+      timeouts: { noQuorumMs: timeoutMs, ...options.timeouts },
     })
 
     this.#opened.push(replica)
@@ -81,11 +81,11 @@ export class Cluster {
 }
 
 /** Runs a test on a new cluster, and closes it afterwards. */
-export function onCluster(play: (cluster: Cluster) => Promise<void>, nodes?: readonly number[]) {
+export function onCluster(run: (cluster: Cluster) => Promise<void>, nodes?: readonly number[]) {
   return async (): Promise<void> => {
     const cluster = new Cluster(nodes)
     try {
-      await play(cluster)
+      await run(cluster)
     } finally {
       await cluster.close()
     }
@@ -93,9 +93,9 @@ export function onCluster(play: (cluster: Cluster) => Promise<void>, nodes?: rea
 }
 
 /** Like `onCluster`, for a replica that is the only voter. */
-export const onOneNode = (play: (cluster: Cluster) => Promise<void>) => onCluster(play, [1])
+export const onOneNode = (run: (cluster: Cluster) => Promise<void>) => onCluster(run, [1])
 
-/** Returns code and outcome of a call's error, or `'fulfilled'`. */
+/** Returns the code and outcome of a call's error, or `'fulfilled'`. */
 export async function failureOf(call: Promise<unknown>): Promise<string> {
   try {
     await call

@@ -1,4 +1,4 @@
-// Partitions, crashes and restarts. Confirmed commands are kept, and each open call gets one answer.
+// Partitions, crashes and restarts. Confirmed commands are kept, and each pending call settles exactly once.
 
 import { setImmediate } from 'node:timers/promises'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -16,12 +16,12 @@ const test = suite('failures')
 type Three = [CounterReplica, CounterReplica, CounterReplica]
 
 /** Options that make reads on node 1 fail soon after the quorum is lost. */
-const impatientFirst = (nodeid: number) => (nodeid === 1 ? { timeouts: { noQuorumMs: 200 } } : {})
+const shortTimeoutOnNode1 = (nodeid: number) => (nodeid === 1 ? { timeouts: { noQuorumMs: 200 } } : {})
 
 test(
-  'a member that is cut off answers no reads, and each of its commands is applied once when it returns',
+  'an isolated member serves no reads, and each of its commands is applied once when it reconnects',
   onCluster(async (cluster) => {
-    const [cutOff, second, third] = (await cluster.openAll(impatientFirst)) as Three
+    const [cutOff, second, third] = (await cluster.openAll(shortTimeoutOnNode1)) as Three
 
     await cutOff.submit.add(1)
     cluster.network.partition([[1], [2, 3]])
@@ -41,17 +41,17 @@ test(
 test(
   'without a quorum, reads fail after noQuorumMs, and the error names the missing nodes',
   onCluster(async (cluster) => {
-    const [cutOff] = (await cluster.openAll(impatientFirst)) as Three
+    const [cutOff] = (await cluster.openAll(shortTimeoutOnNode1)) as Three
 
     // On a busy host, noQuorumMs can pass before a round has found out which nodes are missing.
-    const named = new Promise<void>((resolve) => {
+    const obstacleReported = new Promise<void>((resolve) => {
       cutOff.on('no-quorum', ({ obstacle }) => obstacle !== null && resolve())
     })
     cluster.network.partition([[1], [2, 3]])
-    await named
+    await obstacleReported
     await assertNoQuorum(cutOff, /the view has node 1; nodes 2, 3 are missing/)
 
-    // The next read fails at once. If it waited for noQuorumMs again, this test would hang.
+    // The next read fails immediately. If it waited for noQuorumMs again, this test would hang.
     cutOff.admin.tune({ timeouts: { noQuorumMs: 3_600_000 } })
     await assertNoQuorum(cutOff, /nodes 2, 3 are missing/)
   }),
@@ -107,17 +107,17 @@ test(
   'a replica that returns with an empty state receives everything from the others',
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
-
     for (let i = 0; i < 20; i++) await second.submit.add(1)
     await first.close()
     await second.submit.register('while it was away')
-    const again = await cluster.open(1)
-    const current = again.once('current')
-    await again.ready()
 
-    assert.equal(again.state, { value: 20, names: ['while it was away'] })
+    const reopened = await cluster.open(1)
+    const current = reopened.once('current')
+    await reopened.ready()
+
+    assert.equal(reopened.state, { value: 20, names: ['while it was away'] })
     assert.is((await current).snapshot, null, 'the entries were enough')
-    assert.is(await again.submit.add(1), 21)
+    assert.is(await reopened.submit.add(1), 21)
   }),
 )
 
@@ -128,10 +128,10 @@ test(
     const first = await cluster.open(1, { limits })
     const second = await cluster.open(2, { limits })
     const third = await cluster.open(3, { limits })
-
     for (let i = 0; i < 60; i++) await first.submit.add(1)
     await third.close()
     for (let i = 0; i < 60; i++) await second.submit.add(1)
+
     const late = await cluster.open(3, { limits })
     const caughtUp: string[] = []
     late.on('catching-up', ({ from, to }) => caughtUp.push(from < to ? 'catching-up' : `${from} to ${to}`))
@@ -151,21 +151,21 @@ test(
   'if all replicas have disks, confirmed commands survive when all crash at the same time',
   onCluster(async (cluster) => {
     const disks = new Map(cluster.nodes.map((nodeid) => [nodeid, new MemoryDisk()]))
-    const stored = (nodeid: number) => ({ storage: (disks.get(nodeid) as MemoryDisk).open() })
-    const before = (await cluster.openAll(stored)) as Three
+    const withStorage = (nodeid: number) => ({ storage: (disks.get(nodeid) as MemoryDisk).open() })
+    const before = (await cluster.openAll(withStorage)) as Three
 
     const results = await Promise.all(Array.from({ length: 30 }, () => before[1].submit.add(2)))
     assert.is(results.at(-1), 60)
 
-    await endAll(cluster, before, disks)
-    const [first] = (await cluster.openAll(stored)) as Three
+    await crashAll(cluster, before, disks)
+    const [first] = (await cluster.openAll(withStorage)) as Three
     assert.is(await first.read((state) => state.value), 60)
     assert.is(await first.submit.add(1), 61)
   }),
 )
 
-/** Ends all replicas without another write, like a power failure. */
-async function endAll(
+/** Kills all replicas without another write, like a power failure. */
+async function crashAll(
   { network }: Cluster,
   replicas: Three,
   disks: ReadonlyMap<number, MemoryDisk>,
@@ -183,13 +183,13 @@ test(
       nodeid === 1 ? { storage: disk.open() } : {},
     )) as Three
     const stopped = first.once('stopped')
-    const open = failureOf(first.submit.add(1))
+    const pending = failureOf(first.submit.add(1))
 
     // The command is sent at the end of this turn.
     await setImmediate()
     disk.fail(new Error('The disk is full.'))
     assert.match((await stopped).error.message, /on node 1 has stopped and left: The disk is full/)
-    assert.match(await open, /StorageFailed unknown|fulfilled/)
+    assert.match(await pending, /StorageFailed unknown|fulfilled/)
 
     await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
     assert.type(await second.submit.add(1), 'number')
@@ -199,13 +199,14 @@ test(
 /** Calls `listen`, lets the only replica of a group stop, and returns the codes of the process warnings. */
 async function warningsAtStop(listen: (replica: CounterReplica) => void): Promise<unknown[]> {
   const codes: unknown[] = []
-  const note = ({ code }: Error & { code?: string }): void => void codes.push(code)
-  process.on('warning', note)
+  const recordWarning = ({ code }: Error & { code?: string }): void => void codes.push(code)
+  process.on('warning', recordWarning)
 
   await onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await cluster.open(1, { storage: disk.open() })
     await replica.ready()
+
     listen(replica)
     disk.fail(new Error('The disk is full.'))
     await failureOf(replica.submit.add(1))
@@ -213,7 +214,7 @@ async function warningsAtStop(listen: (replica: CounterReplica) => void): Promis
   })()
 
   await setImmediate() // A warning is emitted on the next turn.
-  process.off('warning', note)
+  process.off('warning', recordWarning)
   return codes
 }
 
@@ -272,7 +273,7 @@ test(
  */
 class BusyTransport implements Transport {
   full = false
-  refused = 0
+  rejected = 0
   readonly #transport: Transport
 
   constructor(transport: Transport) {
@@ -290,13 +291,14 @@ class BusyTransport implements Transport {
   async join(group: string, listener: TransportListener): Promise<Channel> {
     const channel = await this.#transport.join(group, listener)
     let closing = false
+
     return {
       self: channel.self,
       messageBytesMax: channel.messageBytesMax,
       send: (bytes) => {
         if (closing) throw new Error('The channel was closed.')
         if (!this.full) return channel.send(bytes)
-        this.refused += 1
+        this.rejected += 1
         return false
       },
       async close() {
@@ -309,17 +311,17 @@ class BusyTransport implements Transport {
 }
 
 test(
-  'a replica that closes does not send the commands that wait for room',
+  'a closing replica does not send commands that are blocked by back-pressure',
   onCluster(async (cluster) => {
     const transport = new BusyTransport(cluster.network.node(1))
     const [first] = await cluster.openAll((nodeid) => (nodeid === 1 ? { transport } : {}))
 
     transport.full = true
-    const open = first?.submit.add(1).catch(String)
-    await waitUntil(() => transport.refused > 0)
+    const pending = first?.submit.add(1).catch(String)
+    await waitUntil(() => transport.rejected > 0)
     await first?.close()
 
-    assert.match(String(await open), /Closed|closed/)
+    assert.match(String(await pending), /Closed|closed/)
   }),
 )
 
@@ -344,6 +346,7 @@ test(
     const storage = new MemoryDisk().open()
     const replica = await cluster.open(1, { storage })
     await replica.submit.add(1)
+
     await storage.close()
     await replica.close()
     await cluster.open(1)
@@ -373,7 +376,7 @@ const machine = defineMachine({
   },
 })
 
-test('all members of a group use the same value of `guard`, whatever their options say', async () => {
+test('all members of a group use the same `guard` value, regardless of their options', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const open = (nodeid: number) =>
     openReplica({
@@ -395,27 +398,27 @@ test('all members of a group use the same value of `guard`, whatever their optio
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
-test('each replica reports errors of a timer and of onMembership, and continues', async () => {
+test('each replica reports errors from timers and onMembership, and continues', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const open = (nodeid: number) =>
     openReplica({ machine, group: 'alarm', transport: network.node(nodeid), voters: [1] })
   const [first, second] = await Promise.all([open(1), open(2)])
-  const texts: string[] = []
+  const messages: string[] = []
 
   for (const replica of [first, second]) {
     replica.on('warning', (warning) => {
-      if (warning.notice === 'machine-failed') texts.push(`${warning.name}: ${warning.text}`)
+      if (warning.notice === 'machine-failed') messages.push(`${warning.name}: ${warning.text}`)
     })
   }
 
   await second.submit.failLater('a')
-  await waitUntil(() => texts.length === 2, 'both replicas have reported the error')
-  for (const text of texts) assert.match(text, /^fail: The timer 'fail' failed at entry \d+: a bug/)
+  await waitUntil(() => messages.length === 2, 'both replicas have reported the error')
+  for (const message of messages) assert.match(message, /^fail: The timer 'fail' failed at entry \d+: a bug/)
 
   const { value } = first.state
   await second.close()
-  await waitUntil(() => texts.length === 3, 'the first replica has reported the error')
-  assert.match(String(texts[2]), /^onMembership: onMembership failed at entry \d+: 1 left/)
+  await waitUntil(() => messages.length === 3, 'the first replica has reported the error')
+  assert.match(String(messages[2]), /^onMembership: onMembership failed at entry \d+: 1 left/)
   assert.is(await first.submit.add(1), value + 1)
 
   await first.close()
@@ -456,8 +459,10 @@ test('the machine learns why each member has left', async () => {
   await second.ready()
   await second.close()
   await waitUntil(() => first.state.left.length === 1, 'node 2 has left')
+
   network.killProcess(third.status.self)
   await waitUntil(() => first.state.left.length === 2, 'node 3 has left')
+
   network.crashNode(4)
   await waitUntil(() => first.state.left.length === 3, 'node 4 has left')
 
@@ -470,13 +475,13 @@ test('a warning without listeners becomes a process warning', async () => {
   const network = new MemoryNetwork({ nodes: [1] })
   const replica = await openReplica({ machine, group: 'alarm', transport: network.node(1), voters: [1] })
   const warnings: string[] = []
-  const note = ({ message }: Error) => warnings.push(message)
+  const recordWarning = ({ message }: Error) => warnings.push(message)
+  process.on('warning', recordWarning)
 
-  process.on('warning', note)
   for (const key of ['a', 'b', 'c']) await replica.submit.failLater(key)
   await replica.submit.add(0) // By then, all timers have fired.
   await waitUntil(() => warnings.length > 0, 'the warning is emitted')
-  process.off('warning', note)
+  process.off('warning', recordWarning)
 
   assert.is(warnings.length, 1, 'one warning for all timers that call the same function')
   assert.match(String(warnings[0]), /^The replica of 'alarm' on node 1: The timer 'fail' failed/)

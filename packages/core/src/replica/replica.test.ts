@@ -1,4 +1,4 @@
-// Commands, reads and learners, and wrong arguments of callers.
+// Tests commands, reads, learners and argument validation.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -34,7 +34,7 @@ test(
 )
 
 test(
-  'commands of one replica are applied in the order of the calls',
+  "a replica's commands are applied in call order",
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll()
 
@@ -42,10 +42,10 @@ test(
       replicas.map((replica) => Promise.all(Array.from({ length: 100 }, () => replica.submit.add(1)))),
     )
 
-    for (const each of results) {
+    for (const replicaResults of results) {
       assert.equal(
-        each,
-        [...each].sort((a, b) => a - b),
+        replicaResults,
+        [...replicaResults].sort((a, b) => a - b),
       )
     }
     assert.equal(
@@ -73,6 +73,7 @@ test(
   'a read on one replica sees every write that was confirmed on another',
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as [CounterReplica, CounterReplica]
+
     for (let value = 1; value <= 50; value++) {
       await first.submit.add(1)
       assert.is(await second.read((state) => state.value), value)
@@ -92,10 +93,10 @@ test(
       replica.read((state) => state.value),
     ]
 
-    const [failed, fine] = await Promise.allSettled(reads)
+    const [failed, succeeded] = await Promise.allSettled(reads)
 
     assert.is((failed as PromiseRejectedResult).reason, bug)
-    assert.is((fine as PromiseFulfilledResult<number>).value, 0)
+    assert.is((succeeded as PromiseFulfilledResult<number>).value, 0)
   }),
 )
 
@@ -104,7 +105,7 @@ test(
   onCluster(
     async (cluster) => {
       const voters = [1, 2, 3]
-      const [one, two, learner] = await Promise.all(
+      const [first, second, learner] = await Promise.all(
         [1, 2, 4].map((nodeid) => cluster.open(nodeid, { voters, role: nodeid === 4 ? 'learner' : 'voter' })),
       )
 
@@ -116,8 +117,8 @@ test(
         [1, 4],
         [2, 3],
       ])
-      await waitUntil(() => one?.status.primary === false, 'node 1 is alone with the learner')
-      await waitUntil(() => two?.status.primary === true, 'nodes 2 and 3 have a quorum')
+      await waitUntil(() => first?.status.primary === false, 'node 1 is alone with the learner')
+      await waitUntil(() => second?.status.primary === true, 'nodes 2 and 3 have a quorum')
       assert.is(
         await failureOf((learner as CounterReplica).with({ deadlineMs: 300 }).submit.add(1)),
         'DeadlineExceeded unapplied',
@@ -128,7 +129,7 @@ test(
 )
 
 test(
-  'an input that cannot be encoded and an unknown command are refused',
+  'an input that cannot be encoded and an unknown command are rejected',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
 
@@ -142,6 +143,7 @@ test(
         error.code === 'BadOption' &&
         error.message.includes("no command 'multiply'"),
     )
+
     // `await` looks for `then`, and `String` for `Symbol.toPrimitive`. Neither may be reported as an unknown
     // command.
     assert.is((replica.submit as unknown as Record<symbol, unknown>)[Symbol.toPrimitive], undefined)
@@ -191,6 +193,7 @@ test(
   'readers cannot change the state',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
+
     assert.throws(() => {
       // @ts-expect-error the state is read-only
       replica.state.value = 7
@@ -206,8 +209,8 @@ test(
     assert.is(await submit, submit)
     assert.is(JSON.stringify({ submit }), '{"submit":{}}')
 
-    const wrong = submit as unknown as Record<string, () => void>
-    assert.throws(() => wrong['multiply']?.(), /The machine has no command 'multiply'/)
+    const untyped = submit as unknown as Record<string, () => void>
+    assert.throws(() => untyped['multiply']?.(), /The machine has no command 'multiply'/)
   }),
 )
 
@@ -235,22 +238,22 @@ test('a reducer that calls submit fails, and its error suggests ctx.schedule', a
 })
 
 test('the types of inputs, results and state follow from the reducers', () => {
-  const same = <A, B>(_: [A] extends [B] ? ([B] extends [A] ? true : never) : never): void => {}
+  const assertSameType = <A, B>(_: [A] extends [B] ? ([B] extends [A] ? true : never) : never): void => {}
 
   const typed = (replica: CounterReplica) => {
     const added = () => replica.submit.add(5)
-    same<Awaited<ReturnType<typeof added>>, number>(true)
+    assertSameType<Awaited<ReturnType<typeof added>>, number>(true)
     const registered = () => replica.with({ deadlineMs: 5 }).submit.register('a')
-    same<Awaited<ReturnType<typeof registered>>, { place: number }>(true)
+    assertSameType<Awaited<ReturnType<typeof registered>>, { place: number }>(true)
     const read = () => replica.read((state) => state.names)
-    same<Awaited<ReturnType<typeof read>>, readonly string[]>(true)
-    same<typeof replica.state, StateOf<typeof counter>>(true)
+    assertSameType<Awaited<ReturnType<typeof read>>, readonly string[]>(true)
+    assertSameType<typeof replica.state, StateOf<typeof counter>>(true)
     replica.subscribe(
       (state) => state.value,
-      (value, before) => same<typeof value | typeof before, number>(true),
+      (value, before) => assertSameType<typeof value | typeof before, number>(true),
     )
     replica.on('leader', ({ leader }) =>
-      same<typeof leader, import('./reports/events.ts').Leader | null>(true),
+      assertSameType<typeof leader, import('./reports/events.ts').Leader | null>(true),
     )
 
     return [
@@ -278,77 +281,105 @@ type Call = (replica: Untyped) => unknown
 
 const f = () => 1
 
-const refusals: readonly [what: string, call: Call, message: RegExp][] = [
-  ['with()', (r) => r.with(), /options of a call must be an object with deadlineMs.* \(got undefined\)/],
+const invalidCalls: readonly [description: string, call: Call, message: RegExp][] = [
+  [
+    'with()',
+    (replica) => replica.with(),
+    /options of a call must be an object with deadlineMs.* \(got undefined\)/,
+  ],
   [
     'with({ deadlineM: 5 })',
-    (r) => r.with({ deadlineM: 5 }),
+    (replica) => replica.with({ deadlineM: 5 }),
     /there is no option deadlineM. Did you mean deadlineMs/,
   ],
   [
     'admin.force()',
-    (r) => r.admin.force(),
+    (replica) => replica.admin.force(),
     /replica.admin.force needs an order, such as .* \(got undefined\)/,
   ],
   [
     'admin.force({ miss: [1] })',
-    (r) => r.admin.force({ miss: [1] }),
+    (replica) => replica.admin.force({ miss: [1] }),
     /replica.admin.force: there is no option miss. Valid names: missing/,
   ],
   [
     'admin.force({ missing: 3 })',
-    (r) => r.admin.force({ missing: 3 }),
+    (replica) => replica.admin.force({ missing: 3 }),
     /replica.admin.force: missing is 3: give a list of node ids/,
   ],
   [
     'admin.force({ voters: null })',
-    (r) => r.admin.force({ voters: null }),
+    (replica) => replica.admin.force({ voters: null }),
     /replica.admin.force: voters is null: give a list/,
   ],
-  ['read()', (r) => r.read(), /replica.read: select must be a function, such as .* \(got undefined\)/],
+  [
+    'read()',
+    (replica) => replica.read(),
+    /replica.read: select must be a function, such as .* \(got undefined\)/,
+  ],
   [
     'read(f, { signl: 1 })',
-    (r) => r.read(() => 1, { signl: 1 }),
+    (replica) => replica.read(() => 1, { signl: 1 }),
     /there is no option signl. Did you mean signal/,
   ],
-  ['subscribe()', (r) => r.subscribe(), /replica.subscribe: select must be a function/],
-  ['subscribe(f)', (r) => r.subscribe(() => 1), /replica.subscribe: listener must be a function/],
+  ['subscribe()', (replica) => replica.subscribe(), /replica.subscribe: select must be a function/],
+  ['subscribe(f)', (replica) => replica.subscribe(() => 1), /replica.subscribe: listener must be a function/],
   [
     'subscribe(f, f, 5)',
-    (r) => r.subscribe(f, f, 5),
+    (replica) => replica.subscribe(f, f, 5),
     /subscribe: equal must be a function, such as Object.is/,
   ],
-  ['changes(f)', (r) => r.changes(f), /listener must be a function, such as \(\{ key, after \}\) => /],
+  [
+    'changes(f)',
+    (replica) => replica.changes(f),
+    /listener must be a function, such as \(\{ key, after \}\) => /,
+  ],
   [
     'perform({}, null)',
-    (r) => r.perform({}, null),
+    (replica) => replica.perform({}, null),
     /replica.perform: options must be an object \(got null\)/,
   ],
-  ["on('vieww', f)", (r) => r.on('vieww', () => {}), /there is no event vieww. Did you mean view/],
-  ["on('x', f)", (r) => r.on('x', () => {}), /there is no event x. Valid names: view, epoch, quorum/],
-  ["on('view')", (r) => r.on('view'), /replica.on: listener must be a function, .* \(got undefined\)/],
-  ["once('curent')", (r) => r.once('curent'), /there is no event curent. Did you mean current/],
+  [
+    "on('vieww', f)",
+    (replica) => replica.on('vieww', () => {}),
+    /there is no event vieww. Did you mean view/,
+  ],
+  [
+    "on('x', f)",
+    (replica) => replica.on('x', () => {}),
+    /there is no event x. Valid names: view, epoch, quorum/,
+  ],
+  [
+    "on('view')",
+    (replica) => replica.on('view'),
+    /replica.on: listener must be a function, .* \(got undefined\)/,
+  ],
+  ["once('curent')", (replica) => replica.once('curent'), /there is no event curent. Did you mean current/],
   [
     "once('view', { deadlineMs: 5 })",
-    (r) => r.once('view', { deadlineMs: 5 }),
+    (replica) => replica.once('view', { deadlineMs: 5 }),
     /no option deadlineMs. Valid names: signal/,
   ],
-  ["once('view', null)", (r) => r.once('view', null), /must be an object with signal \(got null\)/],
+  [
+    "once('view', null)",
+    (replica) => replica.once('view', null),
+    /must be an object with signal \(got null\)/,
+  ],
   [
     'ready({ deadline: 5 })',
-    (r) => r.ready({ deadline: 5 }),
+    (replica) => replica.ready({ deadline: 5 }),
     /there is no option deadline. Did you mean deadlineMs/,
   ],
   [
     "admin.reportFenced('x')",
-    (r) => r.admin.reportFenced('x'),
+    (replica) => replica.admin.reportFenced('x'),
     /replica.admin.reportFenced has the invalid node id 'x': a node/,
   ],
 ]
 
-for (const [what, call, message] of refusals) {
+for (const [description, call, message] of invalidCalls) {
   test(
-    `replica.${what} is refused`,
+    `replica.${description} is rejected`,
     onOneNode(async (cluster) => {
       const [replica] = (await cluster.openAll()) as [CounterReplica]
 
@@ -366,10 +397,11 @@ for (const [what, call, message] of refusals) {
 }
 
 test(
-  'a closed replica refuses a fencing report',
+  'a closed replica rejects a fencing report',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
     await replica.close()
+
     assert.throws(
       () => replica.admin.reportFenced(2),
       ({ code }: QuorateError) => code === 'Closed',

@@ -1,4 +1,4 @@
-// Changes of the voters (R5.36 to R5.41).
+// Tests changes to the voter set (R5.36 to R5.41).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +8,7 @@ import { count, Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { startRound } from './coordinator.ts'
 
-const test = suite('changes of the voters')
+const test = suite('voter changes')
 
 const running = (voters: readonly number[], standbys: readonly number[], protocol?: Protocol): Ensemble =>
   Ensemble.running({ voters, standbys, protocol }, ...[...voters, ...standbys].sort())
@@ -50,9 +50,8 @@ function changeTo(ensemble: Ensemble, id: number, to: readonly number[]): void {
   ensemble.deliver()
 }
 
-test('a change is two rounds, and the new voter votes without a restart', () => {
+test('a change takes two rounds, and the new voter needs no restart', () => {
   const ensemble = running([1], [2])
-
   assert.is(ensemble.actor(2).state.role, 'standby')
 
   changeTo(ensemble, 2, [1, 2])
@@ -98,7 +97,7 @@ test('one change replaces all voters, and the old ones continue as standbys', ()
   assertAgree(ensemble, [5, 6], '4 5 6', 'a b')
 })
 
-test('an order waits without any round until the new node has caught up', () => {
+test('a requested change starts no round until the new node has caught up', () => {
   const ensemble = running([1, 2, 3], [4])
 
   ensemble.view([1, 2, 3], [4])
@@ -107,6 +106,7 @@ test('an order waits without any round until the new node has caught up', () => 
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
   ensemble.takeTranscript()
+
   changeTo(ensemble, 1, [1, 2, 3, 4])
   assert.equal(ensemble.takeTranscript(), [])
 
@@ -115,7 +115,7 @@ test('an order waits without any round until the new node has caught up', () => 
   assert.is(votersAt(ensemble, 4), '1 2 3 4')
 })
 
-test('an order has no effect if it is withdrawn, names other voters, or adds a learner', () => {
+test('a change request has no effect if it is withdrawn, expects different voters, or adds a learner', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4] }, 1, 2, 3, 4, 5)
 
   ensemble.change(1, [1, 2, 3, 4])
@@ -126,7 +126,7 @@ test('an order has no effect if it is withdrawn, names other voters, or adds a l
   assertAgree(ensemble, [1, 2, 3, 4, 5], '1 2 3', '')
 })
 
-test('a group with the policy votequorum keeps its voters', () => {
+test('a group with the votequorum policy keeps its voters', () => {
   const ensemble = Ensemble.started({ voters: { nodeids: [1, 2], policy: 'votequorum' } }, 1, 2)
 
   ensemble.view([1, 2])
@@ -138,7 +138,7 @@ test('a group with the policy votequorum keeps its voters', () => {
   assert.equal([ensemble.actor(1).state.active, votersAt(ensemble, 1)], [true, '1 2'])
 })
 
-test('if two orders compete, one is carried out, and the other one is dropped', () => {
+test('if two change requests compete, one is applied and the other is dropped', () => {
   const ensemble = running([1, 2, 3], [4, 5])
 
   ensemble.change(1, [1, 2, 3, 4])
@@ -153,7 +153,7 @@ for (const { what, voters, standbys, to } of [
   { what: 'a new node', voters: [1, 2, 3], standbys: [4], to: [1, 2, 3, 4] },
   { what: 'a voter that the new majority needs', voters: [1, 2, 4], standbys: [3], to: [1, 4] },
 ]) {
-  testRule(test, `a change does not begin if ${what} has left`, 'change-before-catching-up', (protocol) => {
+  testRule(test, `a change does not start if ${what} has left`, 'change-before-catching-up', (protocol) => {
     const ensemble = running(voters, standbys, protocol)
 
     ensemble.change(1, to)
@@ -165,7 +165,7 @@ for (const { what, voters, standbys, to } of [
 
 testRule(
   test,
-  'a change ends although its coordinator hangs',
+  'a change completes even if its coordinator hangs',
   'change-ended-by-coordinator-only',
   (protocol) => {
     const ensemble = running([1, 2, 3], [4], protocol)
@@ -185,7 +185,7 @@ testRule(
 for (const fault of ['missed-change-estranges', 'round-of-own-voters'] as const) {
   testRule(
     test,
-    'a voter that was off during two changes rejoins, even as the coordinator',
+    'a voter that was down during two changes rejoins, even as the coordinator',
     fault,
     (protocol) => {
       const ensemble = running([1, 2, 3], [4, 5], protocol)
@@ -196,6 +196,7 @@ for (const fault of ['missed-change-estranges', 'round-of-own-voters'] as const)
       changeTo(ensemble, 2, [1, 2, 3, 4, 5])
       changeTo(ensemble, 2, [1, 4, 5])
       write(ensemble, 4, 'word')
+
       ensemble.start(1, {}, disk)
 
       assertAgree(ensemble, [1, 2, 3, 4], '1 4 5', 'word')
@@ -223,15 +224,16 @@ test('a removed node that is cut off does not report that the voters are lost', 
   assert.equal(ensemble.actor(3).state.obstacle, { reason: 'cut-off', missing: [1, 2] })
 })
 
-const forgotten = 'old voters that have forgotten a change wait for the new voters in their list'
+const forgottenChangeTitle = 'old voters that have forgotten a change wait for the new voters in their list'
 
-testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
+testRule(test, forgottenChangeTitle, 'forgotten-voters-not-awaited', (protocol) => {
   const ensemble = running([1, 2, 3], [4, 5], protocol)
 
   ensemble.view([1], [2, 3, 4, 5])
   ensemble.deliver()
   changeTo(ensemble, 2, [1, 2, 3, 4, 5])
   write(ensemble, 2, 'word')
+
   for (const id of [2, 3]) ensemble.start(id, { voters: majority(1, 2, 3, 4, 5) })
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
@@ -248,11 +250,11 @@ testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
 
 /**
  * Runs one round in a view of `ids`. The first of them coordinates, and only `adopters` receive its INSTALL.
- * The round that would end a change is held back.
+ * The round that would complete a change is held back.
  *
- * @param to the voters that the coordinator is ordered to install
+ * @param to the voters that the coordinator is asked to install
  */
-function round(
+function runRound(
   ensemble: Ensemble,
   ids: readonly number[],
   adopters: readonly number[],
@@ -263,22 +265,24 @@ function round(
   ensemble.view(ids)
   ensemble.deliver()
   if (to !== undefined) ensemble.change(coordinator, to)
+
   let isInstalled = false
   ensemble.lose = (receiver, _, { type }) => {
     isInstalled ||= type === 'install'
     return type === 'install' ? !adopters.includes(receiver) : type === 'prepare' && isInstalled
   }
+
   startRound(ensemble.actor(coordinator).state)
   ensemble.input(coordinator, { type: 'flush' })
   ensemble.deliver()
   ensemble.input(coordinator, { type: 'change', change: null })
 }
 
-interface Trap {
+interface Scenario {
   readonly name: string
   readonly fault: SeededFault
 
-  /** The first voters. The other nodes up to 3 are standbys. */
+  /** The initial voters. The other nodes up to 3 are standbys. */
   readonly voters: readonly number[]
 
   /** Plays the schedule, and returns the member at which a word is then submitted. */
@@ -288,25 +292,25 @@ interface Trap {
   readonly rest: readonly number[]
 }
 
-const traps: readonly Trap[] = [
+const scenarios: readonly Scenario[] = [
   {
     name: 'the voters do not change in one step, even by a single node',
     fault: 'no-joint-epoch',
     voters: [1, 2],
     play(ensemble) {
-      round(ensemble, [1, 2, 3], [3], [2])
-      round(ensemble, [1, 2], [1], [1])
+      runRound(ensemble, [1, 2, 3], [3], [2])
+      runRound(ensemble, [1, 2], [1], [1])
       return 1
     },
     rest: [2, 3],
   },
   {
-    name: 'a change does not end before its joint epoch is committed',
+    name: 'a change does not complete before its joint epoch is committed',
     fault: 'change-ends-uncommitted',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2], [2], [2])
-      round(ensemble, [1, 2], [2])
+      runRound(ensemble, [1, 2], [2], [2])
+      runRound(ensemble, [1, 2], [2])
       return 2
     },
     rest: [1],
@@ -316,7 +320,7 @@ const traps: readonly Trap[] = [
     fault: 'commit-by-new-voters',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2], [2], [2])
+      runRound(ensemble, [1, 2], [2], [2])
       return 2
     },
     rest: [1],
@@ -326,10 +330,10 @@ const traps: readonly Trap[] = [
     fault: 'commit-by-old-voters',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2, 3], [1, 3], [2])
-      round(ensemble, [1, 2, 3], [3])
+      runRound(ensemble, [1, 2, 3], [1, 3], [2])
+      runRound(ensemble, [1, 2, 3], [3])
       restart(ensemble, 1)
-      round(ensemble, [1, 2], [1])
+      runRound(ensemble, [1, 2], [1])
       return 1
     },
     rest: [2, 3],
@@ -339,10 +343,10 @@ const traps: readonly Trap[] = [
     fault: 'change-cancelled',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2, 3], [1, 2, 3], [2])
-      round(ensemble, [1, 2, 3], [3])
+      runRound(ensemble, [1, 2, 3], [1, 2, 3], [2])
+      runRound(ensemble, [1, 2, 3], [3])
       restart(ensemble, 1, 2)
-      round(ensemble, [1, 2], [1])
+      runRound(ensemble, [1, 2], [1])
       return 1
     },
     rest: [2, 3],
@@ -352,8 +356,8 @@ const traps: readonly Trap[] = [
     fault: 'round-of-old-voters',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2], [1, 2], [2])
-      round(ensemble, [1, 2], [2])
+      runRound(ensemble, [1, 2], [1, 2], [2])
+      runRound(ensemble, [1, 2], [2])
       return 2
     },
     rest: [1],
@@ -363,19 +367,19 @@ const traps: readonly Trap[] = [
     fault: 'round-of-new-voters',
     voters: [1],
     play(ensemble) {
-      round(ensemble, [1, 2], [2], [2])
-      round(ensemble, [1], [1])
+      runRound(ensemble, [1, 2], [2], [2])
+      runRound(ensemble, [1], [1])
       return 1
     },
     rest: [2],
   },
   ...(['blank-counts', 'log-of-standby-suffices'] as const).map(
-    (fault): Trap => ({
+    (fault): Scenario => ({
       name: "an empty host with a voter's id does not continue the old log of a standby",
       fault,
       voters: [1],
       play(ensemble) {
-        round(ensemble, [1], [1])
+        runRound(ensemble, [1], [1])
         ensemble.start(101, { mayVote: true })
         return 1
       },
@@ -390,7 +394,7 @@ const traps: readonly Trap[] = [
       ensemble.lose = (to, _, { type }) => type === 'ack' && to === 1
       ensemble.change(1, [2])
       ensemble.deliver()
-      round(ensemble, [2, 1], [2])
+      runRound(ensemble, [2, 1], [2])
       restart(ensemble, 1)
       return 2
     },
@@ -398,7 +402,7 @@ const traps: readonly Trap[] = [
   },
 ]
 
-for (const { name, fault, voters, play, rest } of traps) {
+for (const { name, fault, voters, play, rest } of scenarios) {
   testRule(test, name, fault, (protocol) => {
     const ensemble = running(
       voters,
@@ -409,13 +413,14 @@ for (const { name, fault, voters, play, rest } of traps) {
     const writer = play(ensemble)
     write(ensemble, writer, 'word')
     const isConfirmed = ensemble.words(writer) === 'word'
+
     ensemble.lose = () => false
     ensemble.view(rest)
     ensemble.pass(5000)
     const continuing = rest.filter((id) => ensemble.actor(id).state.active)
     if (isConfirmed) for (const id of continuing) assert.is(ensemble.words(id), 'word', `node ${id}`)
 
-    // The command still waits if it was not confirmed. Once all meet, it is applied in any case.
+    // An unconfirmed command is still pending, so it is applied either way once all nodes reconnect.
     ensemble.view([1, 2, 3])
     ensemble.pass(5000)
     for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'word', `node ${id}`)
@@ -429,7 +434,7 @@ testRule(
   (protocol) => {
     const ensemble = running([1], [2], protocol)
 
-    round(ensemble, [1, 2], [2], [2])
+    runRound(ensemble, [1, 2], [2], [2])
     ensemble.lose = (to, from) => to !== from
     ensemble.pass(5000)
     write(ensemble, 1, 'word')
@@ -447,9 +452,10 @@ testRule(
 test('force during a change must name the absent voters of both sets, and installs a single set', () => {
   const ensemble = running([1, 2, 3], [4, 5])
 
-  round(ensemble, [1, 2, 3, 4, 5], [1, 2, 3, 4, 5], [3, 4, 5])
+  runRound(ensemble, [1, 2, 3, 4, 5], [1, 2, 3, 4, 5], [3, 4, 5])
   ensemble.lose = () => false
   ensemble.view([3, 4])
+
   ensemble.force(3, { missing: [1, 2] })
   ensemble.pass(100)
   assert.equal(ensemble.actor(3).state.obstacle, { reason: 'no-quorum', missing: [5] })

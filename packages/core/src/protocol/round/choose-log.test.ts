@@ -47,7 +47,7 @@ function logsUpTo(length: number): string[] {
 }
 
 /** All states of a voter that has its store. */
-function remembering(lengthMax: number): Voter[] {
+function intactVoterStates(lengthMax: number): Voter[] {
   const states: Voter[] = []
   for (const log of logsUpTo(lengthMax)) {
     for (let possible = 0; possible <= log.length; possible++) {
@@ -63,23 +63,23 @@ function remembering(lengthMax: number): Voter[] {
 }
 
 /** Equal words have equal chains. Words of equal length have the same order as their chains. */
-function chainOf(word: string): Chain {
+function chainFor(word: string): Chain {
   let chain = 0
   for (const letter of word) chain = chain * 3 + (letter === 'a' ? 1 : 2)
   return chain as Chain
 }
 
-const storeIdOf = (nodeid: number): StoreId => (nodeid * 100) as StoreId
+const storeIdFor = (nodeid: number): StoreId => (nodeid * 100) as StoreId
 
-const participantOf = (nodeid: number): Participant => ({
+const createParticipant = (nodeid: number): Participant => ({
   nodeid,
   pid: nodeid,
   incarnation: nodeid as Incarnation,
   role: 'voter',
-  storeId: storeIdOf(nodeid),
+  storeId: storeIdFor(nodeid),
 })
 
-function promiseOf(
+function createPromise(
   nodeid: number,
   voter: Voter,
   participants: readonly Participant[],
@@ -88,12 +88,12 @@ function promiseOf(
   const { log, commit, certain, possible } = voter
   const word = log ?? ''
   const chains = Array.from({ length: word.length - commit + 1 }, (_, i) =>
-    chainOf(word.slice(0, commit + i)),
+    chainFor(word.slice(0, commit + i)),
   )
   const promise = {
     role,
     blank: log === null,
-    storeId: log === null ? 1 : storeIdOf(nodeid),
+    storeId: log === null ? 1 : storeIdFor(nodeid),
     epoch: { ballot: log === null ? noBallot : epoch, participants },
     commit,
     certain,
@@ -112,31 +112,32 @@ function promiseOf(
 function twin(voters: readonly Voter[], participants: readonly boolean[], learner: Voter | null): string {
   const logs = voters.flatMap(({ log }) => log ?? [])
   const all = learner === null ? voters : [...voters, learner]
-  const commit = Math.max(...all.map((each) => each.commit))
+
+  const commit = Math.max(...all.map((member) => member.commit))
   const committed = all
-    .filter((each) => each.commit === commit)
+    .filter((member) => member.commit === commit)
     .map(({ log }) => (log ?? '').slice(0, commit))
   let word = committed[0] as string
   if (committed.some((other) => other !== word)) return `!${commit}`
 
   for (;;) {
     const index = word.length + 1
-    const going = logs.filter((log) => log.length >= index && log.startsWith(word))
-    const words = [...new Set(going.map((log) => log.slice(0, index)))]
+    const continuing = logs.filter((log) => log.length >= index && log.startsWith(word))
+    const words = [...new Set(continuing.map((log) => log.slice(0, index)))]
     if (words.length === 0) return word
     if (words.length === 1) {
       word = words[0] as string
       continue
     }
 
-    const possible = words.filter((each) => mayBeCommitted(each, voters, participants))
-    const sure = possible.filter((each) =>
-      voters.some(({ log, certain }) => log?.startsWith(each) && certain >= index),
+    const possible = words.filter((candidate) => mayBeCommitted(candidate, voters, participants))
+    const certainWords = possible.filter((candidate) =>
+      voters.some(({ log, certain }) => log?.startsWith(candidate) && certain >= index),
     )
-    if (possible.length === 0) word = longest(going).slice(0, index)
+    if (possible.length === 0) word = longest(continuing).slice(0, index)
     else if (possible.length === 1) word = possible[0] as string
-    else if (sure.length === 1) word = sure[0] as string
-    else return `${sure.length === 0 ? '?' : '!'}${index}`
+    else if (certainWords.length === 1) word = certainWords[0] as string
+    else return `${certainWords.length === 0 ? '?' : '!'}${index}`
   }
 }
 
@@ -151,11 +152,11 @@ const majorities = [
 function mayBeCommitted(word: string, voters: readonly Voter[], participants: readonly boolean[]): boolean {
   return majorities.some((majority) => {
     const members = majority.map((i) => voters[i] as Voter)
-    const can = ({ log, possible }: Voter, i: number): boolean =>
+    const mayHaveAcked = ({ log, possible }: Voter, i: number): boolean =>
       log === null
         ? participants[majority[i] as number] === true
         : log.startsWith(word) && possible >= word.length
-    return members.every(can)
+    return members.every(mayHaveAcked)
   })
 }
 
@@ -172,15 +173,17 @@ function classify(description: string): 'ambiguous' | 'broken' | 'logs' {
   return description.startsWith('!') ? 'broken' : 'logs'
 }
 
-const words = new Map(logsUpTo(3).map((log) => [chainOf(log), log] as const))
+const words = new Map(logsUpTo(3).map((log) => [chainFor(log), log] as const))
 
 /** With logs of three entries there are 1.6 million cases, which take seconds. */
-const all = process.env['QUORATE_TEST_ALL'] === '1'
+const isExhaustive = process.env['QUORATE_TEST_ALL'] === '1'
 
-test(`chooseLog agrees with its twin for three voters and logs of at most ${all ? 'three' : 'two'} entries`, () => {
-  const states = [absent, blankVoter, ...remembering(all ? 3 : 2)]
-  const participants = [1, 2, 3].map(participantOf)
-  const promises = [1, 2, 3].map((nodeid) => states.map((state) => promiseOf(nodeid, state, participants)))
+test(`chooseLog agrees with its twin for three voters and logs of at most ${isExhaustive ? 'three' : 'two'} entries`, () => {
+  const states = [absent, blankVoter, ...intactVoterStates(isExhaustive ? 3 : 2)]
+  const participants = [1, 2, 3].map(createParticipant)
+  const promises = [1, 2, 3].map((nodeid) =>
+    states.map((state) => createPromise(nodeid, state, participants)),
+  )
   const counts = { logs: 0, ambiguous: 0, broken: 0 }
 
   for (let a = 0; a < states.length; a++) {
@@ -188,11 +191,11 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
       for (let c = Math.max(b, 2); c < states.length; c++) {
         const indexes = [a, b, c]
         const voters = indexes.map((state) => states[state] as Voter)
-        const here = indexes.flatMap((state, i) => (state === 0 ? [] : [promises[i]?.[state] as NodePromise]))
-        const chosen = describe(chooseLog(set, here, here), words)
-
+        const present = indexes.flatMap((state, i) =>
+          state === 0 ? [] : [promises[i]?.[state] as NodePromise],
+        )
+        const chosen = describe(chooseLog(set, present, present), words)
         const expected = twin(voters, [true, true, true], null)
-
         if (chosen !== expected) assert.is(chosen, expected, JSON.stringify(voters))
 
         counts[classify(chosen)] += 1
@@ -200,7 +203,7 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
     }
   }
 
-  const expected = all
+  const expected = isExhaustive
     ? { logs: 1_383_123, ambiguous: 1766, broken: 203_093 }
     : { logs: 20_915, ambiguous: 86, broken: 2421 }
   assert.equal(counts, expected)
@@ -209,12 +212,14 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
 unlessSample(test)(
   'chooseLog agrees with its twin for a voter that is not a participant, and for a learner',
   () => {
-    const states = [absent, blankVoter, ...remembering(2)]
+    const states = [absent, blankVoter, ...intactVoterStates(2)]
     const learners = [
       null,
-      ...remembering(2).filter(({ certain, possible, commit }) => certain === commit && possible === commit),
+      ...intactVoterStates(2).filter(
+        ({ certain, possible, commit }) => certain === commit && possible === commit,
+      ),
     ]
-    const participants = [participantOf(1), participantOf(2)]
+    const participants = [createParticipant(1), createParticipant(2)]
     let cases = 0
     const pairs = states.flatMap((a) => states.map((b) => ({ a, b })))
 
@@ -222,16 +227,15 @@ unlessSample(test)(
       if (a.log === null && b.log === null) continue
       for (const c of [absent, blankVoter]) {
         const voters = [a, b, c]
-        const here = voters.flatMap((voter, i) =>
-          voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
+        const present = voters.flatMap((voter, i) =>
+          voter.isHere ? [createPromise(i + 1, voter, participants)] : [],
         )
 
         for (const learner of learners) {
-          const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
-          const chosen = describe(chooseLog(set, here, all), words)
-
+          const all =
+            learner === null ? present : [...present, createPromise(4, learner, participants, 'learner')]
+          const chosen = describe(chooseLog(set, present, all), words)
           const expected = twin(voters, [true, true, false], learner)
-
           if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
 
           cases += 1
@@ -243,28 +247,28 @@ unlessSample(test)(
   },
 )
 
-test('a voter that has lost its store may have acked anything, like one that is absent', () => {
-  const five: VoterSet = { nodeids: [1, 2, 3, 4, 5], policy: 'majority' }
-  const participants = five.nodeids.map(participantOf)
+test('a voter that lost its store may have acked anything, just like an absent voter', () => {
+  const fiveVoters: VoterSet = { nodeids: [1, 2, 3, 4, 5], policy: 'majority' }
+  const participants = fiveVoters.nodeids.map(createParticipant)
   const unacked = (log: string): Voter => ({ log, isHere: true, commit: 0, certain: 0, possible: 0 })
   const voters = [unacked('a'), unacked('bb'), blankVoter, blankVoter, blankVoter]
 
-  const here = voters.map((voter, i) => promiseOf(i + 1, voter, participants))
-  assert.is(describe(chooseLog(five, here, here), words), '?1')
+  const present = voters.map((voter, i) => createPromise(i + 1, voter, participants))
+  assert.is(describe(chooseLog(fiveVoters, present, present), words), '?1')
 
-  const fewer = here.slice(0, 4)
-  assert.is(describe(chooseLog(five, fewer, fewer), words), '?1')
+  const fewer = present.slice(0, 4)
+  assert.is(describe(chooseLog(fiveVoters, fewer, fewer), words), '?1')
 })
 
-test('in a joint epoch, an entry may be committed only if a majority of each set can have acked it', () => {
+test('in a joint epoch, an entry may be committed only if a majority of each set could have acked it', () => {
   const joint: VoterSet = { ...set, next: [3, 4, 5] }
-  const participants = [1, 2, 3, 4, 5].map(participantOf)
+  const participants = [1, 2, 3, 4, 5].map(createParticipant)
 
   const choose = (...logs: readonly (readonly [log: string, possible: number] | null)[]): string => {
-    const here = logs.flatMap((each, i) =>
-      each ? [promiseOf(i + 1, { ...blankVoter, log: each[0], possible: each[1] }, participants)] : [],
+    const present = logs.flatMap((voter, i) =>
+      voter ? [createPromise(i + 1, { ...blankVoter, log: voter[0], possible: voter[1] }, participants)] : [],
     )
-    return describe(chooseLog(joint, here, here), words)
+    return describe(chooseLog(joint, present, present), words)
   }
 
   assert.is(choose(['bb', 1], ['bb', 1], ['a', 1], ['a', 0], ['a', 0]), 'bb', 'none: the longest log')
@@ -274,16 +278,16 @@ test('in a joint epoch, an entry may be committed only if a majority of each set
 })
 
 test('only logs of the highest epoch are candidates', () => {
-  const participants = [1, 2, 3].map(participantOf)
+  const participants = [1, 2, 3].map(createParticipant)
   const old = { ...epoch, number: 6 }
   const voter = (log: string): Voter => ({ log, isHere: true, commit: 0, certain: 0, possible: log.length })
-  const first = promiseOf(1, voter('aaa'), participants)
-  const second = promiseOf(2, voter('b'), participants)
+  const first = createPromise(1, voter('aaa'), participants)
+  const second = createPromise(2, voter('b'), participants)
 
   Object.assign(first.promise, { epoch: { ballot: old, participants } })
 
-  const here = [first, second]
-  assert.is(describe(chooseLog(set, here, here), words), 'b')
+  const present = [first, second]
+  assert.is(describe(chooseLog(set, present, present), words), 'b')
 })
 
 // Voters that have lost their store (R2.2, R5.20, R6.2)
@@ -297,6 +301,7 @@ function withBlankMajority(protocol?: Protocol): Ensemble {
   ensemble.deliver()
   ensemble.submit(1, 'word')
   ensemble.deliver()
+
   ensemble.restartBlank(1, 2)
   ensemble.takeTranscript()
   return ensemble
@@ -340,6 +345,7 @@ test('a voter that returns with an outdated disk does not count as intact', () =
   ensemble.start(3)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   ensemble.view([2, 3], [1])
   ensemble.deliver()
   ensemble.submit(2, 'confirmed')
@@ -357,12 +363,11 @@ test('a voter that returns with an outdated disk does not count as intact', () =
   for (const id of [1, 2, 3]) assert.is(ensemble.words(id), 'confirmed')
 })
 
-test('if an operator chooses a node with two logs of the same epoch, the longer one is taken', () => {
-  const participants = [1, 2, 3].map(participantOf)
-  const [voter, learner] = ['a', 'aab'].map((log) => promiseOf(1, { ...blankVoter, log }, participants)) as [
-    NodePromise,
-    NodePromise,
-  ]
+test('if an operator chooses a node with two logs of the same epoch, the longer one wins', () => {
+  const participants = [1, 2, 3].map(createParticipant)
+  const [voter, learner] = ['a', 'aab'].map((log) =>
+    createPromise(1, { ...blankVoter, log }, participants),
+  ) as [NodePromise, NodePromise]
   const attendance = { set, voters: [voter], all: [voter, learner] } as unknown as Attendance
 
   const base = chooseForcedBase(attendance, { logOf: 1, missing: [2, 3], voters: null })

@@ -10,12 +10,13 @@ import { rankOf } from './takeover.ts'
 
 const test = suite('rounds')
 
-test('one more round lets a member with a late PROMISE join', () => {
+test('a member with a late PROMISE joins in one extra round', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.actor(3).slow = true
   ensemble.view([1, 2, 3])
   ensemble.pass(60)
+
   ensemble.actor(3).slow = false
   ensemble.sync(3)
   ensemble.deliver()
@@ -35,12 +36,13 @@ test('one more round lets a member with a late PROMISE join', () => {
   ])
 })
 
-test('one more round lets a coordinator with a late PROMISE join', () => {
+test('a coordinator with a late PROMISE joins in one extra round', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.actor(1).slow = true
   ensemble.view([1, 2, 3])
   ensemble.pass(60)
+
   ensemble.actor(1).slow = false
   ensemble.sync(1)
   ensemble.pass(20)
@@ -49,7 +51,7 @@ test('one more round lets a coordinator with a late PROMISE join', () => {
   assert.is(ensemble.takeTranscript().filter((line) => line.includes('prepare')).length, 2)
 })
 
-testRule(test, 'a member that missed a PROMISE refuses the INSTALL', 'no-participants-rule', (protocol) => {
+testRule(test, 'a member that missed a PROMISE rejects the INSTALL', 'no-participants-rule', (protocol) => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 3)
 
   ensemble.lose = (to, from, { type }) => to === 3 && from === 2 && type === 'promise'
@@ -62,7 +64,7 @@ testRule(test, 'a member that missed a PROMISE refuses the INSTALL', 'no-partici
 
 testRule(
   test,
-  'a member that promised in another view refuses the INSTALL',
+  'a member that promised in another view rejects the INSTALL',
   'no-refuse-from-other-view',
   (protocol) => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
@@ -82,9 +84,9 @@ testRule(
 
 test('another member takes over if the coordinator hangs', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2, 3)
-
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   ensemble.actor(1).hung = true
   ensemble.view([1, 2, 3])
   ensemble.pass(1000)
@@ -140,7 +142,7 @@ test('a round is not postponed while the epoch needs a joiner to commit', () => 
   assert.is(ensemble.words(2), 'a b c d e f g h i')
 })
 
-test('at the longest collection timeout, rounds are postponed again, so that the joiner gets time', () => {
+test('at the maximum collection timeout, rounds are postponed again to give the joiner time', () => {
   const ensemble = withLateVoter(Number.POSITIVE_INFINITY)
 
   ensemble.pass(4 * defaultReplicaTimeouts.collectionMsMax)
@@ -150,11 +152,11 @@ test('at the longest collection timeout, rounds are postponed again, so that the
   assert.ok(ensemble.actor(1).state.delayedRoundMs)
 })
 
-for (const other of ['blank', 'intact']) {
-  test(`a coordinator reports no obstacle while its own PROMISE is late, and node 3 is ${other}`, () => {
+for (const node3State of ['blank', 'intact']) {
+  test(`a coordinator reports no obstacle while its own PROMISE is late, and node 3 is ${node3State}`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
-    if (other === 'blank') ensemble.restartBlank(3)
+    if (node3State === 'blank') ensemble.restartBlank(3)
     ensemble.actor(1).slow = true
     ensemble.view([1, 3])
     ensemble.pass(60)
@@ -163,16 +165,16 @@ for (const other of ['blank', 'intact']) {
     ensemble.actor(1).slow = false
     ensemble.sync(1)
     ensemble.deliver()
-    assert.is(ensemble.actor(1).obstacle, other === 'blank' ? 'no-quorum' : 'none')
+    assert.is(ensemble.actor(1).obstacle, node3State === 'blank' ? 'no-quorum' : 'none')
   })
 }
 
-test('a PREPARE with another ring or from outside the view is ignored', () => {
+test('a PREPARE from a different ring or from outside the view is ignored', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
-
   ensemble.view([1, 2, 3], [4])
   ensemble.deliver()
   ensemble.takeTranscript()
+
   ensemble.inject(3, 4, ensemble.prepareFor(3, 4))
   const prepare = ensemble.prepareFor(3, 2)
   ensemble.inject(3, 2, { ...prepare, ring: { ...prepare.ring, seq: prepare.ring.seq + 1n } })
@@ -183,7 +185,7 @@ test('a PREPARE with another ring or from outside the view is ignored', () => {
 // The takeover timeout (R5.5, R5.7)
 
 /** Shortest takeover timeout of node 3 (rank 2), as a multiple of the collection timeout. */
-const thirdCollections = 5 + 2 * 2.5
+const node3TakeoverFactor = 5 + 2 * 2.5
 
 test('a PREPARE with an absurd collection timeout does not prevent a takeover', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
@@ -198,7 +200,7 @@ test('a PREPARE with an absurd collection timeout does not prevent a takeover', 
   assert.ok(ensemble.actor(3).state.active)
 })
 
-test('a member that refuses an INSTALL gives the coordinator the full timeout for another round', () => {
+test('a member that rejects an INSTALL gives the coordinator the full timeout for another round', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.lose = (to, from, { type }) => to === 3 && from === 2 && type === 'promise'
@@ -208,12 +210,14 @@ test('a member that refuses an INSTALL gives the coordinator the full timeout fo
   ensemble.deliverUntil(({ type }) => type === 'refuse')
 
   const { takeoverMs } = ensemble.actor(3).state
-  assert.ok((takeoverMs as number) >= ensemble.now + thirdCollections * defaultReplicaTimeouts.collectionMs)
+  assert.ok(
+    (takeoverMs as number) >= ensemble.now + node3TakeoverFactor * defaultReplicaTimeouts.collectionMs,
+  )
 })
 
-const slow = 'on a slow network, the timeouts grow until a round succeeds'
+const slowNetworkTitle = 'on a slow network, the timeouts grow until a round succeeds'
 
-testRule(test, slow, 'no-doubling', (protocol) => {
+testRule(test, slowNetworkTitle, 'no-doubling', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
 
   ensemble.view([1, 2, 3])
@@ -228,11 +232,11 @@ test('after a failed round, a coordinator ranks first again once it has installe
   ensemble.view([1, 2, 3])
   ensemble.passSlowly(60_000, () => 100)
 
-  const firsts = [1, 2, 3].filter((id) => rankOf(ensemble.actor(id).state) === 0)
-  assert.equal(firsts, [1])
+  const topRanked = [1, 2, 3].filter((id) => rankOf(ensemble.actor(id).state) === 0)
+  assert.equal(topRanked, [1])
 })
 
-test('lowering collectionMsMax does not shorten the collection timeout of the present view', () => {
+test('lowering collectionMsMax does not shorten the collection timeout of the current view', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.view([1, 2, 3])
@@ -249,10 +253,10 @@ test('lowering collectionMsMax does not shorten the collection timeout of the pr
   }
 })
 
-// Why members have left (R4.9)
+// Departure reasons (R4.9)
 
 /** Nodes 1 and 2 have lost node 3, and their transports give different reasons. */
-function withoutThird(protocol?: Protocol): Ensemble {
+function withoutNode3(protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
   ensemble.reasonFor = (to) => (to === 1 ? 'process-died' : 'node-lost')
   ensemble.crash(3)
@@ -269,10 +273,10 @@ function reasonsAt(ensemble: Ensemble, id: number): string[] {
 
 testRule(
   test,
-  "all replicas append the coordinator's note on why a member has left",
+  "all replicas log the coordinator's reason for a member's departure",
   'own-reasons-in-view-entry',
   (protocol) => {
-    const ensemble = withoutThird(protocol)
+    const ensemble = withoutNode3(protocol)
 
     ensemble.deliver()
 
@@ -280,8 +284,8 @@ testRule(
   },
 )
 
-test('the reason for a departure is kept until the next epoch begins, and then forgotten', () => {
-  const ensemble = withoutThird()
+test('the reason for a departure is kept until the next epoch starts, and then forgotten', () => {
+  const ensemble = withoutNode3()
 
   ensemble.view([1, 2])
   ensemble.deliver()

@@ -11,10 +11,11 @@ import type { RoundState } from './round-state.ts'
 const test = suite('force')
 
 /** All voters have lost their stores, and node 3 is down. The learner 4 still has the word `kept`. */
-function blankVoters(): Ensemble {
+function withBlankVoters(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
   ensemble.submit(4, 'kept')
   ensemble.deliver()
+
   for (const id of [1, 2, 3]) ensemble.crash(id)
   for (const id of [1, 2]) ensemble.start(id)
   ensemble.view([1, 2, 4])
@@ -24,7 +25,7 @@ function blankVoters(): Ensemble {
 }
 
 test('a forced round lets blank voters continue with the log of a learner', () => {
-  const ensemble = blankVoters()
+  const ensemble = withBlankVoters()
   const { group } = ensemble.actor(4).state
 
   ensemble.force(1, { missing: [3] })
@@ -41,7 +42,7 @@ test('a forced round lets blank voters continue with the log of a learner', () =
 })
 
 test('without `logOf`, a forced round needs every voter that is not named as missing', () => {
-  const ensemble = blankVoters()
+  const ensemble = withBlankVoters()
 
   ensemble.force(1, {})
   ensemble.pass(1000)
@@ -51,7 +52,7 @@ test('without `logOf`, a forced round needs every voter that is not named as mis
 })
 
 test('a forced round fails if the member with the chosen log is absent', () => {
-  const ensemble = blankVoters()
+  const ensemble = withBlankVoters()
 
   ensemble.force(1, { logOf: 3 })
   ensemble.pass(1000)
@@ -60,7 +61,7 @@ test('a forced round fails if the member with the chosen log is absent', () => {
   assert.not(ensemble.actor(1).state.active)
 })
 
-testRule(test, "an operator's order survives an interrupted round", 'force-forgotten', (protocol) => {
+testRule(test, 'a force request survives an interrupted round', 'force-forgotten', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
 
   ensemble.view([1])
@@ -79,8 +80,8 @@ testRule(test, "an operator's order survives an interrupted round", 'force-forgo
   assert.ok(ensemble.actor(1).state.active)
 })
 
-test("an operator's order that was refused does not apply to later rounds", () => {
-  const ensemble = blankVoters()
+test('a rejected force request does not apply to later rounds', () => {
+  const ensemble = withBlankVoters()
 
   ensemble.force(1, { missing: [] })
   ensemble.pass(1000)
@@ -92,8 +93,8 @@ test("an operator's order that was refused does not apply to later rounds", () =
   assert.not(ensemble.actor(1).state.active)
 })
 
-test('a forced round installs nothing until at least one member has answered', () => {
-  const ensemble = blankVoters()
+test('a forced round installs nothing until at least one member has responded', () => {
+  const ensemble = withBlankVoters()
 
   for (const id of [1, 2, 4]) ensemble.actor(id).slow = true
   ensemble.force(1, { missing: [3] })
@@ -102,7 +103,7 @@ test('a forced round installs nothing until at least one member has answered', (
   assert.not(ensemble.actor(1).state.active)
 })
 
-/** Nodes 1 and 2 of five remain, and the disk of one stores nothing for now. */
+/** Only nodes 1 and 2 of five remain, and the disk of node `slow` is stalled. */
 function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3, 4, 5], protocol }, 1, 2, 3, 4, 5)
   ensemble.view([1, 2])
@@ -114,7 +115,7 @@ function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
 
 for (const slow of [1, 2]) {
   for (const logOf of [null, slow]) {
-    const title = `node 1 does not reject an order because node ${slow} is late (logOf: ${logOf})`
+    const title = `node 1 does not reject a force request because node ${slow} is late (logOf: ${logOf})`
 
     testRule(test, title, 'late-voter-rejects-force', (protocol) => {
       const ensemble = withSlowVoter(slow, protocol)
@@ -135,7 +136,7 @@ for (const [coordinator, slow] of [
   [1, 2],
   [2, 1],
 ] as const) {
-  test(`node ${coordinator} rejects an order within seconds if node ${slow} never responds`, () => {
+  test(`node ${coordinator} rejects a force request within seconds if node ${slow} never responds`, () => {
     const ensemble = withSlowVoter(slow)
 
     ensemble.force(coordinator, { missing: [3, 4, 5] })
@@ -146,7 +147,7 @@ for (const [coordinator, slow] of [
   })
 }
 
-test('a PROMISE that arrives after the rejection of an order does not carry it out', () => {
+test('a late PROMISE does not revive a rejected force request', () => {
   const ensemble = withSlowVoter(2)
 
   ensemble.force(1, { missing: [3, 4, 5] })
@@ -159,11 +160,11 @@ test('a PROMISE that arrives after the rejection of an order does not carry it o
   for (const id of [1, 2]) assert.not(ensemble.actor(id).state.active)
 })
 
-test('a forced round can begin a new group although a voter is missing', () => {
+test('a forced round can start a new group although a voter is missing', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
-
   ensemble.view([1, 2])
   ensemble.pass(100)
+
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
   ensemble.submit(2, 'word')
@@ -174,12 +175,13 @@ test('a forced round can begin a new group although a voter is missing', () => {
 })
 
 /** Nodes 1 and 2 continue in a new generation with other voters, while nodes 3 and 4 are absent. */
-function otherVoters(): Ensemble {
+function withForcedVoters(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3, 4] }, 1, 2, 3, 4)
   ensemble.submit(3, 'both')
   ensemble.deliver()
   ensemble.view([1, 2], [3], [4])
   ensemble.pass(100)
+
   const voters: VoterSet = { nodeids: [1, 2, 3], policy: 'majority' }
   ensemble.force(1, { missing: [3, 4], voters })
   ensemble.pass(1000)
@@ -189,7 +191,8 @@ function otherVoters(): Ensemble {
 }
 
 test('a forced voter set applies to all participants', () => {
-  const ensemble = otherVoters()
+  const ensemble = withForcedVoters()
+
   for (const id of [1, 2]) {
     assert.equal(ensemble.actor(id).state.voters.nodeids, [1, 2, 3])
     assert.is(ensemble.words(id), 'both forced')
@@ -198,13 +201,14 @@ test('a forced voter set applies to all participants', () => {
 
 for (const coordinator of ['new', 'old'] as const) {
   test(`a member of the old generation archives its state if a member of the ${coordinator} generation coordinates`, () => {
-    const ensemble = otherVoters()
+    const ensemble = withForcedVoters()
 
     // Node 3 is alone, so this command waits until the node is back.
     const returning = 3
     ensemble.submit(returning, 'waiting')
     const before = ensemble.actor(returning).state
     const { storeId } = before
+
     if (coordinator === 'old') for (const id of [1, 2]) ensemble.actor(id).hung = true
     ensemble.view([1, 2, 3])
     for (const id of [1, 2]) ensemble.actor(id).hung = false
@@ -222,7 +226,7 @@ for (const coordinator of ['new', 'old'] as const) {
 }
 
 test('a node that is not in the forced voter set becomes a standby', () => {
-  const ensemble = otherVoters()
+  const ensemble = withForcedVoters()
 
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(2000)
@@ -232,7 +236,7 @@ test('a node that is not in the forced voter set becomes a standby', () => {
   assert.is(ensemble.words(4), 'both forced')
 })
 
-test('a standby that is new in the forced voter set votes at once', () => {
+test('a standby that is new in the forced voter set votes immediately', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4] }, 1, 2, 3, 4)
   const voters: VoterSet = { nodeids: [1, 2, 4], policy: 'majority' }
 
@@ -248,14 +252,14 @@ test('a standby that is new in the forced voter set votes at once', () => {
   assert.is(ensemble.words(4), 'word')
 })
 
-test('a forced round takes the chosen log although others have committed more', () => {
+test('a forced round uses the chosen log even if other members have committed more', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
-
   ensemble.submit(1, 'all')
   ensemble.deliver()
   ensemble.view([1, 2], [3])
   ensemble.submit(1, 'given-up')
   ensemble.deliver()
+
   ensemble.view([1, 2, 3])
   ensemble.force(3, { logOf: 3 })
   ensemble.pass(1000)
@@ -275,7 +279,7 @@ test('a forced round takes the chosen log although others have committed more', 
  * Nodes 1 and 2 have different entries at one index. Either entry may be committed, because the absent node 3
  * may have acked it.
  */
-function ambiguous(): Ensemble {
+function withAmbiguousLogs(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.lose = (to, from) => to !== from
@@ -299,19 +303,21 @@ function ambiguous(): Ensemble {
  * The learners 4 and 5 belong to different groups, which all voters have lost. Node 4's group is in its
  * second generation.
  */
-function twoGroups(): Ensemble {
+function withTwoGroups(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
 
   ensemble.force(1, {})
   ensemble.pass(1000)
   ensemble.submit(4, 'four')
   ensemble.deliver()
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.start(5)
   ensemble.view([1, 2, 3, 5], [4])
   ensemble.pass(500)
   ensemble.submit(5, 'five')
   ensemble.deliver()
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4, 5])
   ensemble.pass(500)
@@ -321,8 +327,8 @@ function twoGroups(): Ensemble {
   return ensemble
 }
 
-test("an operator's order that does not choose between two groups is refused for good", () => {
-  const ensemble = twoGroups()
+test('a force request that does not choose between two groups is rejected permanently', () => {
+  const ensemble = withTwoGroups()
 
   ensemble.force(1, {})
   ensemble.deliver()
@@ -330,12 +336,12 @@ test("an operator's order that does not choose between two groups is refused for
   assert.is(ensemble.actor(1).state.force, null)
 })
 
-test('if there are two groups, a forced round takes the chosen log, whatever their generations', () => {
+test('if there are two groups, a forced round uses the chosen log, whatever their generations', () => {
   for (const [logOf, word] of [
     [4, 'four'],
     [5, 'five'],
   ] as const) {
-    const ensemble = twoGroups()
+    const ensemble = withTwoGroups()
 
     ensemble.force(1, { logOf })
     ensemble.pass(1000)
@@ -344,12 +350,12 @@ test('if there are two groups, a forced round takes the chosen log, whatever the
   }
 })
 
-test('if the protocol cannot choose a log, a forced round takes the log that the operator names', () => {
+test('if the protocol cannot choose a log, a forced round uses the log that the operator names', () => {
   for (const [logOf, word] of [
     [1, 'one'],
     [2, 'two'],
   ] as const) {
-    const ensemble = ambiguous()
+    const ensemble = withAmbiguousLogs()
 
     ensemble.force(1, { logOf })
     ensemble.pass(1000)
@@ -359,7 +365,7 @@ test('if the protocol cannot choose a log, a forced round takes the log that the
 })
 
 test('a forced round resolves an ambiguous choice if the operator names the missing voter', () => {
-  const ensemble = ambiguous()
+  const ensemble = withAmbiguousLogs()
 
   ensemble.force(1, { missing: [3] })
   ensemble.pass(1000)
@@ -377,6 +383,7 @@ test('a replica without a group ignores the voter set of a forced INSTALL from a
   ensemble.force(1, { missing: [3], voters })
   ensemble.deliverUntil(({ type }) => type === 'install')
   const { install } = ensemble.actor(1).state.round as RoundState
+
   ensemble.start(3)
   ensemble.view([1, 2, 3])
   ensemble.inject(2, 1, install as Install)
@@ -393,6 +400,7 @@ test('the agreed versions are raised after a forced round if every voter partici
   ensemble.start(2, runs(1, 1))
   ensemble.view([1, 2])
   ensemble.deliver()
+
   ensemble.start(2, runs(1, 2), ensemble.crash(2))
   ensemble.view([1, 2])
   ensemble.force(1, {})
@@ -405,16 +413,16 @@ test('the agreed versions are raised after a forced round if every voter partici
 for (const learner of [4, 101]) {
   test(`a lone learner on node ${learner % 100} cannot force a round if the operator names no new voters`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
-
     ensemble.start(learner, { mayVote: false })
     ensemble.view([1, 2, 3, learner])
     ensemble.deliver()
     ensemble.view([1, 2, 3], [learner])
+
     ensemble.force(learner, { missing: [1, 2, 3] })
     ensemble.pass(1000)
     const { notices } = ensemble.actor(learner)
-    const told = notices.map((notice) => notice.notice === 'obstacle' && notice.obstacle)
-    assert.ok(told.some((obstacle) => obstacle && obstacle.reason === 'no-voter'))
+    const obstacles = notices.map((notice) => notice.notice === 'obstacle' && notice.obstacle)
+    assert.ok(obstacles.some((obstacle) => obstacle && obstacle.reason === 'no-voter'))
 
     ensemble.submit(1, 'kept')
     ensemble.deliver()
@@ -436,7 +444,7 @@ test('an operator can make a lone learner the only voter, after reopening it as 
   assert.is(ensemble.words(4), 'alone')
 })
 
-test('a forced round does not take a log that no member can run, and reports the needed versions', () => {
+test('a forced round does not adopt a log that no member can run, and reports the needed versions', () => {
   const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
 
   for (const id of [1, 2]) ensemble.start(id, runs(7, 7), ensemble.crash(id))
@@ -446,10 +454,10 @@ test('a forced round does not take a log that no member can run, and reports the
   const { state, notices } = ensemble.actor(1)
   assert.not(state.active)
 
-  const told = notices.flatMap((notice) => (notice.notice === 'obstacle' ? [notice.obstacle] : []))
+  const obstacles = notices.flatMap((notice) => (notice.notice === 'obstacle' ? [notice.obstacle] : []))
   const expected = { reason: 'version', needed: { protocol: 1, machine: 1 }, nodeids: [1] }
   assert.equal(
-    told.filter(({ reason }) => reason === 'version'),
+    obstacles.filter(({ reason }) => reason === 'version'),
     [expected],
   )
 })

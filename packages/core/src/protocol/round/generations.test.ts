@@ -1,4 +1,4 @@
-// A round that an operator forces begins a new generation of the group. These tests show how members of the
+// A round that an operator forces starts a new generation of the group. These tests show how members of the
 // earlier generation join the new one, and when they archive their state (R5.31).
 
 import { suite } from 'uvu'
@@ -15,9 +15,9 @@ const test = suite('generations')
 const isArchived = (ensemble: Ensemble, id: number): boolean =>
   ensemble.actor(id).notices.some(({ notice }) => notice === 'archived')
 
-const late = 'a forced INSTALL from an earlier view archives nothing'
+const lateInstallTitle = 'a forced INSTALL from an earlier view archives nothing'
 
-testRule(test, late, 'archived-for-any-install', (protocol) => {
+testRule(test, lateInstallTitle, 'archived-for-any-install', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
 
   ensemble.submit(1, 'kept')
@@ -25,6 +25,7 @@ testRule(test, late, 'archived-for-any-install', (protocol) => {
   ensemble.force(1, { logOf: 2 })
   ensemble.deliverUntil(({ type }) => type === 'install')
   const { install } = ensemble.actor(1).state.round as RoundState
+
   ensemble.view([1, 2, 3])
   for (const id of [1, 2, 3]) ensemble.inject(id, 1, install as Install)
   ensemble.pass(1000)
@@ -35,9 +36,9 @@ testRule(test, late, 'archived-for-any-install', (protocol) => {
   }
 })
 
-const unadopted = 'a forced INSTALL that nobody adopts archives nothing'
+const unadoptedInstallTitle = 'a forced INSTALL that nobody adopts archives nothing'
 
-testRule(test, unadopted, 'archived-before-adoption', (protocol) => {
+testRule(test, unadoptedInstallTitle, 'archived-before-adoption', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3, 4, 5], protocol }, 1, 2, 3, 4, 5)
 
   ensemble.submit(2, 'kept')
@@ -48,6 +49,7 @@ testRule(test, unadopted, 'archived-before-adoption', (protocol) => {
   ensemble.submit(2, 'tail')
   ensemble.deliver(1)
   ensemble.lose = () => false
+
   for (const id of [3, 4, 5]) ensemble.crash(id)
   ensemble.view([1, 2])
   ensemble.pass(500)
@@ -60,6 +62,7 @@ testRule(test, unadopted, 'archived-before-adoption', (protocol) => {
   ensemble.view([1], [2])
   ensemble.view([1, 2])
   ensemble.pass(5000)
+
   ensemble.force(1, { missing: [3, 4, 5] })
   ensemble.pass(1000)
 
@@ -67,9 +70,9 @@ testRule(test, unadopted, 'archived-before-adoption', (protocol) => {
 })
 
 for (const retainedEntriesMax of [100, 2]) {
-  const what = retainedEntriesMax === 2 ? 'a snapshot' : 'entries'
+  const payload = retainedEntriesMax === 2 ? 'a snapshot' : 'entries'
 
-  test(`a member keeps its state until it has received ${what} of the forced log`, () => {
+  test(`a member keeps its state until it has received ${payload} of the forced log`, () => {
     const limits = { retainedEntriesMax, chunkBytesMax: 60, chunksInFlightMax: 1 }
     const ensemble = Ensemble.running({ voters: [1, 2, 3], limits }, 1, 2, 3)
 
@@ -82,6 +85,7 @@ for (const retainedEntriesMax of [100, 2]) {
     ensemble.deliver()
     ensemble.submit(2, 'given-up')
     ensemble.deliver()
+
     ensemble.view([1, 2], [3])
     ensemble.takeTranscript()
     ensemble.force(1, { missing: [3], logOf: 1 })
@@ -93,21 +97,21 @@ for (const retainedEntriesMax of [100, 2]) {
     assert.equal([ensemble.words(2), isArchived(ensemble, 2)], ['a b c', true])
     assert.equal(ensemble.actor(2).state.group, ensemble.actor(1).state.group)
 
-    const said = ensemble.takeTranscript().join('\n')
-    assert.is(said.includes('1: snapshot'), retainedEntriesMax === 2)
-    assert.is(said.split('1: install').length, 2, said)
+    const transcript = ensemble.takeTranscript().join('\n')
+    assert.is(transcript.includes('1: snapshot'), retainedEntriesMax === 2)
+    assert.is(transcript.split('1: install').length, 2, transcript)
   })
 }
 
 test('an operator can choose an empty log even if only a learner knows the group id', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
-
   ensemble.submit(4, 'given-up')
   ensemble.deliver()
   const { random } = ensemble.actor(4).state.group as GroupId
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(500)
+
   ensemble.force(1, { logOf: 2 })
   ensemble.pass(1000)
 
@@ -120,12 +124,12 @@ test('an operator can choose an empty log even if only a learner knows the group
 
 test('an operator can choose an empty log', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
-
   ensemble.submit(1, 'given-up')
   ensemble.deliver()
   ensemble.crash(3)
   ensemble.start(3)
   ensemble.view([1, 2, 3])
+
   ensemble.force(1, { logOf: 3 })
   ensemble.pass(1000)
 
@@ -135,9 +139,9 @@ test('an operator can choose an empty log', () => {
   }
 })
 
-const givenUp = 'a coordinator without a group id takes nothing from the earlier generation'
+const blankCoordinatorTitle = 'a coordinator without a group id takes nothing from the earlier generation'
 
-testRule(test, givenUp, 'generations-mixed', (protocol) => {
+testRule(test, blankCoordinatorTitle, 'generations-mixed', (protocol) => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3, 4, 5], protocol }, 1, 2, 3, 4, 5)
 
   ensemble.view([2], [3, 4, 5])
@@ -152,7 +156,8 @@ testRule(test, givenUp, 'generations-mixed', (protocol) => {
 
   ensemble.crash(1)
 
-  // With such a high ballot, all members promise at once, and no REFUSE tells node 1 of the later generation.
+  // With such a high ballot, all members promise immediately, and no REFUSE tells node 1 of the later
+  // generation.
   ensemble.start(1).state.highestBallotNumber = 1000
   ensemble.takeTranscript()
   ensemble.view([1, 2, 3, 4, 5])
@@ -167,7 +172,7 @@ testRule(test, givenUp, 'generations-mixed', (protocol) => {
   }
 })
 
-test('a joiner archives its incomplete log when it changes to a later generation', () => {
+test('a joiner archives its incomplete log when it switches to a later generation', () => {
   const limits = { chunkBytesMax: 60, chunksInFlightMax: 1 }
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits }, 1, 2, 3)
 
@@ -175,6 +180,7 @@ test('a joiner archives its incomplete log when it changes to a later generation
   ensemble.deliver()
   for (let i = 0; i < 20; i++) ensemble.submit(1, 'given-up')
   ensemble.deliver()
+
   ensemble.start(4)
   ensemble.view([1, 2, 4])
   for (let i = 0; i < 100 && ensemble.actor(4).state.commit < 5; i++) ensemble.deliver(1)
@@ -190,9 +196,9 @@ test('a joiner archives its incomplete log when it changes to a later generation
   assert.is(ensemble.words(4), '')
 })
 
-const joining = 'a replica that has archived its state does not count in the earlier generation'
+const archivedReplicaTitle = 'a replica that has archived its state does not count in the earlier generation'
 
-testRule(test, joining, 'generations-mixed', (protocol) => {
+testRule(test, archivedReplicaTitle, 'generations-mixed', (protocol) => {
   const limits = { chunkBytesMax: 60, chunksInFlightMax: 1 }
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits, protocol }, 1, 2, 3)
 
@@ -206,6 +212,7 @@ testRule(test, joining, 'generations-mixed', (protocol) => {
   ensemble.deliver()
   ensemble.force(3, { missing: [1, 2] })
   ensemble.pass(1000)
+
   ensemble.lose = (to, _, { type }) => to === 1 && type === 'entries'
   ensemble.view([1, 2, 3])
   for (let i = 0; i < 1000 && !isArchived(ensemble, 2); i++) ensemble.deliver(1)
@@ -230,6 +237,7 @@ test('an operator can return to the log of an earlier generation', () => {
   ensemble.deliver()
   ensemble.force(3, { missing: [1, 2] })
   ensemble.pass(1000)
+
   ensemble.view([1, 2, 3])
   ensemble.force(1, { logOf: 2 })
   ensemble.pass(1000)

@@ -25,7 +25,8 @@ const hasWarned = ({ transcript }: Ensemble): boolean =>
   transcript.some((line) => line.endsWith('intact-minority'))
 
 /**
- * Nodes 1 and 2 confirm a word while node 3 lags, and then restart without their volumes, which this returns.
+ * Nodes 1 and 2 confirm a word while node 3 lags, then restart without their volumes. Returns the volumes
+ * too.
  */
 function withUnmountedMajority(protocol?: Protocol): { ensemble: Ensemble; volumes: Map<number, Disk> } {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
@@ -62,7 +63,7 @@ for (const mounted of [[1], [2], [1, 2]]) {
 
 testRule(
   test,
-  'every member knows why the group waits, after the first round',
+  'after the first round, every member knows why the group is waiting',
   'obstacle-at-coordinator-only',
   (protocol) => {
     const { ensemble } = withUnmountedMajority(protocol)
@@ -76,7 +77,7 @@ testRule(
   },
 )
 
-test('while a voter is absent, every member names it, and also the voter without data', () => {
+test('every member reports both the absent voter and the voter that lost its data', () => {
   const { ensemble } = withUnmountedMajority()
   ensemble.view([1, 3])
   ensemble.deliver()
@@ -87,7 +88,7 @@ test('while a voter is absent, every member names it, and also the voter without
 })
 
 for (const id of [1, 2, 3]) {
-  test(`an order to node ${id} continues the remaining log in a new generation`, () => {
+  test(`forcing node ${id} continues the remaining log in a new generation`, () => {
     const { ensemble } = withUnmountedMajority()
     formView(ensemble, [1, 2, 3])
     const before = ensemble.actor(3).state.group
@@ -100,13 +101,14 @@ for (const id of [1, 2, 3]) {
   })
 }
 
-test('an order must also name the absent voters that the present ones have forgotten', () => {
+test('a force request must also name absent voters that the remaining voters have forgotten', () => {
   const all = [1, 2, 3, 4, 5]
   const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4, 5] }, ...all)
   formView(ensemble, [1], [2, 3, 4, 5])
   ensemble.change(2, all)
   ensemble.pass(1000)
   commit(ensemble, 2, 'confirmed')
+
   for (const id of [2, 3]) ensemble.start(id, { voters: { nodeids: all, policy: 'majority' } })
   formView(ensemble, [1, 2, 3])
 
@@ -118,7 +120,7 @@ test('an order must also name the absent voters that the present ones have forgo
   assertAllHave(ensemble, 'confirmed')
 })
 
-test('an order to an empty voter waits for a slow standby that has the only log', () => {
+test('a force request on an empty voter waits for a slow standby that has the only log', () => {
   const ensemble = Ensemble.running({ voters: [1], standbys: [2] }, 1, 2)
   commit(ensemble, 1, 'confirmed')
   ensemble.restartBlank(1)
@@ -134,7 +136,7 @@ test('an order to an empty voter waits for a slow standby that has the only log'
   assert.is(ensemble.words(1), 'confirmed')
 })
 
-test('a hung learner does not delay an order if a voter has a log', () => {
+test('a hung learner does not delay a force request if a voter has a log', () => {
   const { ensemble } = withUnmountedMajority()
   ensemble.start(4).hung = true
   ensemble.view([1, 2, 3, 4])
@@ -155,7 +157,7 @@ test('a stranger does not keep the members from learning why the group waits', (
 })
 
 for (let size = 2; size <= 7; size++) {
-  test(`${size} voters heal automatically exactly if at most half of them lose their data`, () => {
+  test(`${size} voters heal automatically if and only if at most half of them lose their data`, () => {
     const voters = Array.from({ length: size }, (_, index) => index + 1)
     const majority = voters.slice(0, Math.floor(size / 2) + 1)
 
@@ -194,7 +196,7 @@ function confirmBesideRival(ensemble: Ensemble, holder: number, rival: number): 
 
 testRule(
   test,
-  'the acks of two lost disks of four still count for an entry',
+  'when two of four disks are lost, their acks still count towards an entry',
   'lost-acks-not-counted',
   (protocol) => {
     const voters = [1, 2, 3, 4]
@@ -227,7 +229,7 @@ testRule(
 
 testRule(
   test,
-  'with votequorum, one lost disk needs an order if no witness is left',
+  'with votequorum, one lost disk requires force if no witness is left',
   'lost-disk-of-pair-continues',
   (protocol) => {
     const ensemble = pair(protocol)
@@ -257,7 +259,7 @@ test('the group warns when it continues a forced log that no majority is known t
   assertAllHave(ensemble, 'old')
   assert.ok(hasWarned(ensemble))
 
-  // The order does not cover the next loss.
+  // The force request does not cover the next loss.
   ensemble.restartBlank(2, 3)
   formView(ensemble, [1, 2, 3])
   assert.is(ensemble.actor(1).obstacle, 'lost-data')

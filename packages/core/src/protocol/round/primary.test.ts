@@ -23,45 +23,46 @@ const older = { ...newest, number: 8 }
 
 /**
  * State of a voter. `older` and `newest` name the last epoch that the voter adopted. A `listed` voter is
- * blank, but the newest epoch lists it with its present store id (R2.2).
+ * blank, but the newest epoch lists it with its current store id (R2.2).
  */
 type Presence = 'absent' | 'blank' | 'listed' | 'older' | 'newest'
 const presences: readonly Presence[] = ['absent', 'blank', 'listed', 'older', 'newest']
 
-function listsOf<T>(values: readonly T[], length: number): T[][] {
+function allLists<T>(values: readonly T[], length: number): T[][] {
   if (length === 0) return [[]]
-  return listsOf(values, length - 1).flatMap((list) => values.map((value) => [...list, value]))
+  return allLists(values, length - 1).flatMap((list) => values.map((value) => [...list, value]))
 }
 
-const storeIdOf = (nodeid: number): StoreId => (nodeid * 10) as StoreId
+const storeIdFor = (nodeid: number): StoreId => (nodeid * 10) as StoreId
 
 const participant = (nodeid: number): Participant => ({
   nodeid,
   pid: 1,
   incarnation: nodeid as Incarnation,
   role: 'voter',
-  storeId: storeIdOf(nodeid),
+  storeId: storeIdFor(nodeid),
 })
 
-function promised(
+function createPromises(
   nodeid: number,
   presence: Presence,
   participants: readonly Participant[],
-  more: Partial<PromiseMessage> = {},
+  overrides: Partial<PromiseMessage> = {},
 ): NodePromise[] {
   if (presence === 'absent') return []
+
   const blank = presence === 'blank' || presence === 'listed'
   const ballot = blank ? noBallot : { older, newest }[presence]
   const promise = {
     role: 'voter',
     blank,
-    storeId: presence === 'blank' ? 1 : storeIdOf(nodeid),
+    storeId: presence === 'blank' ? 1 : storeIdFor(nodeid),
     epoch: { ballot, participants: blank ? [] : participants },
     fenced: [],
     isLeaving: false,
     sawCommit: false,
     quorum: { quorate: true, ring },
-    ...more,
+    ...overrides,
   }
 
   return [{ nodeid, promise: promise as unknown as PromiseMessage }]
@@ -72,38 +73,37 @@ function attendance(
   nodeids: readonly number[],
   voters: readonly NodePromise[],
 ): Attendance {
-  const here = voters.map(({ nodeid }) => nodeid)
+  const present = voters.map(({ nodeid }) => nodeid)
   const set = { nodeids, policy }
   for (const { promise } of voters) Object.assign(promise, { voters: set })
-  return { set, voters, all: voters, silent: [], groupKnown: false, ring, nodeids: here }
+  return { set, voters, all: voters, silent: [], groupKnown: false, ring, nodeids: present }
 }
 
 test('policy majority: a view is primary exactly when R5.20 says so', () => {
   const nodeids = [1, 2, 3]
   const participants = nodeids.map(participant)
 
-  for (const list of listsOf(presences, 3)) {
-    const voters = list.flatMap((presence, i) => promised(i + 1, presence, participants))
+  for (const list of allLists(presences, 3)) {
+    const voters = list.flatMap((presence, i) => createPromises(i + 1, presence, participants))
     const { primary } = evaluateView(attendance('majority', nodeids, voters))
-    const everybody = !list.includes('absent')
-    const isShown = list.includes('newest') || list.includes('older')
-    const remember = list.filter((presence) => presence !== 'absent' && presence !== 'blank').length
 
-    const expected = isShown ? remember >= 2 : everybody
+    const areAllPresent = !list.includes('absent')
+    const hasEpoch = list.includes('newest') || list.includes('older')
+    const intactCount = list.filter((presence) => presence !== 'absent' && presence !== 'blank').length
+    const expected = hasEpoch ? intactCount >= 2 : areAllPresent
 
     assert.is(primary, expected ? 'yes' : 'no', `${list}`)
   }
 })
 
-test('a new group needs all voters, an answer of every member, and no sign of an existing group', () => {
-  for (const list of listsOf<Presence>(['absent', 'blank'], 3)) {
+test('a new group needs all voters, a response from every member, and no sign of an existing group', () => {
+  for (const list of allLists<Presence>(['absent', 'blank'], 3)) {
     for (const silent of [[], [4]]) {
       for (const groupKnown of [false, true]) {
-        const voters = list.flatMap((presence, i) => promised(i + 1, presence, []))
+        const voters = list.flatMap((presence, i) => createPromises(i + 1, presence, []))
         const verdict = evaluateView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
 
         const expected = !list.includes('absent') && silent.length === 0 && !groupKnown
-
         assert.is(
           verdict.primary === 'yes' && verdict.basis === 'bootstrap',
           expected,
@@ -128,7 +128,7 @@ const bools = [false, true]
 
 function allFacts(): VoterFacts[] {
   const states = presences.flatMap((presence) =>
-    listsOf(bools, 5).map(([quorate, ofThisRing, isLeaving, sawCommit, reportsFenced]) => ({
+    allLists(bools, 5).map(([quorate, ofThisRing, isLeaving, sawCommit, reportsFenced]) => ({
       presence,
       quorate: quorate === true,
       ofThisRing: ofThisRing === true,
@@ -138,15 +138,19 @@ function allFacts(): VoterFacts[] {
     })),
   )
 
-  const isAway = ({ presence }: VoterFacts): boolean => presence === 'absent'
-  return [...states.filter((state) => !isAway(state)), ...states.filter(isAway).slice(0, 1)]
+  const isAbsent = ({ presence }: VoterFacts): boolean => presence === 'absent'
+  return [...states.filter((state) => !isAbsent(state)), ...states.filter(isAbsent).slice(0, 1)]
 }
 
-function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Participant[]): NodePromise[] {
+function promisesFromFacts(
+  nodeid: number,
+  facts: VoterFacts,
+  participants: readonly Participant[],
+): NodePromise[] {
   const { presence, quorate, ofThisRing, isLeaving, sawCommit, reportsFenced } = facts
   const other = 3 - nodeid
 
-  return promised(nodeid, presence, participants, {
+  return createPromises(nodeid, presence, participants, {
     isLeaving,
     sawCommit,
     fenced: reportsFenced ? [other] : [],
@@ -158,16 +162,18 @@ function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Pa
  * Applies R5.21 literally to two voters that the newest epoch lists. Returns whether their view is primary.
  */
 function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
-  const here = pair.filter(({ presence }) => presence !== 'absent')
-  if (!here.every(({ quorate, ofThisRing }) => quorate && ofThisRing)) return false
-  const remembering = here.filter(({ presence }) => presence === 'newest' || presence === 'older')
-  if (remembering.length === 0) return here.length === 2
-  const withStore = here.filter(({ presence }) => presence !== 'blank')
+  const present = pair.filter(({ presence }) => presence !== 'absent')
+  if (!present.every(({ quorate, ofThisRing }) => quorate && ofThisRing)) return false
+
+  const withEpoch = present.filter(({ presence }) => presence === 'newest' || presence === 'older')
+  if (withEpoch.length === 0) return present.length === 2
+
+  const withStore = present.filter(({ presence }) => presence !== 'blank')
   if (withStore.length === 2) return true
 
-  const [{ isLeaving, sawCommit, reportsFenced }] = remembering as [VoterFacts]
+  const [{ isLeaving, sawCommit, reportsFenced }] = withEpoch as [VoterFacts]
   const isWitness = sawCommit && !isLeaving
-  return isWitness && (here.length === 2 || reportsFenced)
+  return isWitness && (present.length === 2 || reportsFenced)
 }
 
 test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
@@ -177,8 +183,7 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
   for (const first of states) {
     for (const second of states) {
       const pair = [first, second]
-      const voters = pair.flatMap((facts, i) => promisedAs(i + 1, facts, participants))
-
+      const voters = pair.flatMap((facts, i) => promisesFromFacts(i + 1, facts, participants))
       if (voters.length === 0) continue
 
       const { primary } = evaluateView(attendance('votequorum', [1, 2], voters))
@@ -189,10 +194,14 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
 })
 
 test('policy votequorum: only a restored backup waits for every voter node of its ring', () => {
-  const judge = (participants: readonly Participant[], nodeids: readonly number[]): string =>
-    evaluateView({ ...attendance('votequorum', [1, 2], promised(1, 'newest', participants)), nodeids })
+  const evaluate = (participants: readonly Participant[], nodeids: readonly number[]): string =>
+    evaluateView({ ...attendance('votequorum', [1, 2], createPromises(1, 'newest', participants)), nodeids })
       .primary
-  assert.equal([judge([participant(1)], [1, 2]), judge([], [1]), judge([], [1, 2])], ['yes', 'yes', 'no'])
+
+  assert.equal(
+    [evaluate([participant(1)], [1, 2]), evaluate([], [1]), evaluate([], [1, 2])],
+    ['yes', 'yes', 'no'],
+  )
 })
 
 // Policy votequorum: one of two voters continues alone only if the other one cannot (R5.21, R5.22).
@@ -215,7 +224,7 @@ function restartCorosync(ensemble: Ensemble, id: number): void {
   ensemble.input(id, { type: 'up', self: ensemble.actor(id).state.self })
 }
 
-test('an epoch begins when the view becomes quorate', () => {
+test('an epoch starts when the view becomes quorate', () => {
   const ensemble = Ensemble.started({ voters }, 1, 2)
 
   ensemble.view([1, 2])
@@ -291,14 +300,14 @@ test('the group waits if the only voter with the latest entries has lost its sto
 })
 
 test('the group waits for the lost store even if most voters have theirs', () => {
-  const three = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
-  const ensemble = Ensemble.started({ voters: three }, 1, 2, 3)
-
+  const threeVoters = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
+  const ensemble = Ensemble.started({ voters: threeVoters }, 1, 2, 3)
   ensemble.view([1, 2, 3])
   ensemble.quorum([1, 2, 3], true)
   ensemble.pass(500)
   ensemble.submit(1, 'all')
   ensemble.deliver()
+
   isolateNode1(ensemble)
   fence(ensemble, 1, 2)
   fence(ensemble, 1, 3)
@@ -357,7 +366,7 @@ testRule(
   },
 )
 
-test('a fencing report about a node in the view is refused', () => {
+test('a fencing report about a node in the view is rejected', () => {
   const ensemble = pair()
 
   fence(ensemble, 1, 2)
@@ -395,7 +404,7 @@ test('policy votequorum: a commit needs every participating voter', () => {
   assert.is(ensemble.words(1), 'both word')
 })
 
-test('a fencing report that comes late still counts', () => {
+test('a late fencing report still counts', () => {
   const ensemble = pair()
 
   isolateNode1(ensemble)
@@ -417,16 +426,17 @@ testRule(
     reunite(ensemble)
     ensemble.submit(1, 'again')
     ensemble.deliver()
+
     isolateNode1(ensemble)
 
-    // Each of the three steps has taken a second.
+    // Each of the three steps took a second.
     fence(ensemble, 1, 2, 3000)
 
     assert.not(isPrimary(ensemble, 1))
   },
 )
 
-testRule(test, 'a fencing report ends with its epoch', 'fencing-report-kept', (protocol) => {
+testRule(test, 'a fencing report expires with its epoch', 'fencing-report-kept', (protocol) => {
   const ensemble = pair(protocol)
 
   restartCorosync(ensemble, 2)
@@ -437,19 +447,24 @@ testRule(test, 'a fencing report ends with its epoch', 'fencing-report-kept', (p
   assert.not(isPrimary(ensemble, 1))
 })
 
-testRule(test, 'a report of an earlier epoch does not count', 'fencing-report-of-any-epoch', (protocol) => {
-  const ensemble = pair(protocol)
+testRule(
+  test,
+  'a fencing report from an earlier epoch does not count',
+  'fencing-report-of-any-epoch',
+  (protocol) => {
+    const ensemble = pair(protocol)
 
-  ensemble.start(3)
-  meet(ensemble, [1, 2, 3])
-  restartCorosync(ensemble, 2)
-  meet(ensemble, [3])
-  fence(ensemble, 3, 2)
-  reunite(ensemble)
-  meet(ensemble, [1, 3])
+    ensemble.start(3)
+    meet(ensemble, [1, 2, 3])
+    restartCorosync(ensemble, 2)
+    meet(ensemble, [3])
+    fence(ensemble, 3, 2)
+    reunite(ensemble)
+    meet(ensemble, [1, 3])
 
-  assert.not(isPrimary(ensemble, 1))
-})
+    assert.not(isPrimary(ensemble, 1))
+  },
+)
 
 testRule(test, 'a voter that lost Corosync does not continue alone', 'alone-after-down', (protocol) => {
   const ensemble = pair(protocol)
@@ -480,7 +495,7 @@ function blankMembers(ids: readonly number[], protocol?: Protocol): Ensemble {
   return Ensemble.started({ voters: [1, 2, 3], protocol }, ...ids)
 }
 
-test('a new group begins with all voters', () => {
+test('a new group starts with all voters', () => {
   const ensemble = blankMembers([1, 2, 3])
 
   ensemble.view([1, 2, 3])
@@ -502,17 +517,22 @@ test('a new group begins with all voters', () => {
   for (const id of [1, 2, 3]) assert.is(ensemble.actor(id).state.commit, 1)
 })
 
-testRule(test, 'a majority of blank voters does not begin a group', 'bootstrap-from-majority', (protocol) => {
-  const ensemble = blankMembers([1, 2], protocol)
+testRule(
+  test,
+  'a majority of blank voters does not bootstrap a group',
+  'bootstrap-from-majority',
+  (protocol) => {
+    const ensemble = blankMembers([1, 2], protocol)
 
-  ensemble.view([1, 2])
-  ensemble.pass(1000)
+    ensemble.view([1, 2])
+    ensemble.pass(1000)
 
-  assert.is(ensemble.actor(1).state.group, null)
-  assert.ok(ensemble.takeTranscript().includes('1! bootstrap: 3'))
-})
+    assert.is(ensemble.actor(1).state.group, null)
+    assert.ok(ensemble.takeTranscript().includes('1! bootstrap: 3'))
+  },
+)
 
-test('a new group waits for a member that does not answer, and reports it', () => {
+test('a new group waits for a member that does not respond, and reports it', () => {
   const ensemble = blankMembers([1, 2, 3])
 
   ensemble.start(4).hung = true
@@ -549,7 +569,7 @@ testRule(
   },
 )
 
-test('blank voters do not begin a new group beside a learner that has the state', () => {
+test('blank voters do not bootstrap a new group while a learner has the state', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
 
   ensemble.restartBlank(1, 2, 3)

@@ -30,7 +30,7 @@ function forceAlone(ensemble: Ensemble, id: number): void {
   ensemble.pass(1000)
 }
 
-/** Three voters, of which these were forced alone. Each has then written its id. */
+/** Three voters. Each of `ids` was forced to continue alone, and then wrote its id. */
 function forcedApart(ids: readonly number[], protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
   write(ensemble, 1, 'all')
@@ -47,19 +47,20 @@ function merge(ensemble: Ensemble, ids: readonly number[]): void {
   ensemble.pass(30_000)
 }
 
-function choose(ensemble: Ensemble, at: number, logOf: number): void {
-  ensemble.force(at, { logOf })
+function choose(ensemble: Ensemble, coordinator: number, logOf: number): void {
+  ensemble.force(coordinator, { logOf })
   ensemble.pass(30_000)
 }
 
-/** Checks for each node what it has, and what keeps it from serving. */
+/** Checks each node's words and, if it is not serving, its obstacle. */
 function expectNodes(ensemble: Ensemble, expected: Readonly<Record<number, string>>): void {
-  const found = Object.keys(expected).map((id) => {
+  const actual = Object.keys(expected).map((id) => {
     const { state, stopped } = ensemble.actor(Number(id))
     assert.is(stopped, null)
     return [id, `${ensemble.words(Number(id))}${state.active ? '' : ` (${state.obstacle?.reason})`}`]
   })
-  assert.equal(Object.fromEntries(found), expected)
+
+  assert.equal(Object.fromEntries(actual), expected)
 }
 
 function expectUnited(ensemble: Ensemble, ids: readonly number[], words: string): void {
@@ -132,7 +133,7 @@ testRule(
 
 testRule(
   test,
-  'a side that waits does not take over while the live side restarts',
+  'a waiting side does not take over while the live side restarts',
   'sibling-forgotten',
   (protocol) => {
     const ensemble = forcedInTurn(2, 1, protocol)
@@ -157,7 +158,7 @@ test('after the sides have met, a partition leaves only the live one serving', (
   expectNodes(ensemble, { 1: 'both live', 2: 'both abandoned (siblings)' })
 })
 
-test('a side that waits can be chosen after the other has died', () => {
+test('a waiting side can be chosen after the other side has died', () => {
   const ensemble = forcedInTurn(2, 1)
 
   merge(ensemble, [1, 2])
@@ -169,7 +170,7 @@ test('a side that waits can be chosen after the other has died', () => {
   expectUnited(ensemble, [2], 'both abandoned')
 })
 
-test('a restarted generation does not wait for ever for a member that hangs', () => {
+test('a restarted generation does not wait forever for a hung member', () => {
   const ensemble = forcedApart([1])
 
   restart(ensemble, 1)
@@ -182,6 +183,7 @@ test('a restarted generation does not wait for ever for a member that hangs', ()
 test('a voter does not try to hand over to a sibling', () => {
   const ensemble = forcedInTurn(1, 2)
   merge(ensemble, [1, 2])
+
   for (const id of [1, 2]) {
     ensemble.input(id, { type: 'leave' })
     assert.is(classifyHandOver(ensemble.actor(id).state), 'done')
@@ -191,7 +193,7 @@ test('a voter does not try to hand over to a sibling', () => {
 for (const restarted of [[], [2], [3], [2, 3]]) {
   for (const bystander of ['earlier', 'blank']) {
     test(`any node can choose either side (restarted: [${restarted}], node 1 is ${bystander})`, () => {
-      for (const at of [1, 2, 3]) {
+      for (const coordinator of [1, 2, 3]) {
         for (const chosen of [2, 3]) {
           const ensemble = forcedApart([2, 3])
 
@@ -205,9 +207,9 @@ for (const restarted of [[], [2], [3], [2, 3]]) {
             3: side(3),
           })
 
-          choose(ensemble, at, chosen)
+          choose(ensemble, coordinator, chosen)
           expectUnited(ensemble, [1, 2, 3], `all ${chosen}`)
-          assert.equal(ensemble.actor(at).state.voters.nodeids, [chosen])
+          assert.equal(ensemble.actor(coordinator).state.voters.nodeids, [chosen])
         }
       }
     })
@@ -239,7 +241,7 @@ test('a node that has met only one side belongs to that side', () => {
   expectUnited(ensemble, [1, 2, 3], 'all 1')
 })
 
-test('an order that names no log chooses nothing', () => {
+test('a force request that names no log chooses neither side', () => {
   const ensemble = forcedInTurn(1, 2)
 
   merge(ensemble, [1, 2])
@@ -278,6 +280,7 @@ test('a choice waits for a sibling with a slow disk', () => {
   ensemble.actor(2).slow = true
   ensemble.force(1, { logOf: 1 })
   ensemble.pass(3 * ensemble.actor(1).state.timeouts.collectionMs)
+
   ensemble.actor(2).slow = false
   ensemble.sync(2)
   ensemble.pass(30_000)
@@ -285,7 +288,7 @@ test('a choice waits for a sibling with a slow disk', () => {
   expectUnited(ensemble, [1, 2], 'all 1')
 })
 
-test('no takeover interrupts a choice that waits for a member that hangs', () => {
+test('a takeover does not interrupt a choice that is waiting for a hung member', () => {
   const ensemble = forcedApart([1, 2])
 
   ensemble.actor(3).hung = true
@@ -308,7 +311,7 @@ test('a choice survives a power failure before the other side has fetched anythi
   expectUnited(ensemble, [1, 2], 'both live')
 })
 
-test('a side that starts a round during the choice gives way', () => {
+test('a side that starts a round during the choice yields', () => {
   const ensemble = forcedApart([1, 2])
 
   merge(ensemble, [1, 2])

@@ -50,7 +50,7 @@ testRule(test, 'the promise of a reserved ballot survives a crash', 'reservation
   assert.equal(nextParticipants(ensemble), all)
 })
 
-test('a PROMISE that shows entries which are not on disk commits none of them', () => {
+test('a PROMISE that lists unsynced entries does not commit them', () => {
   const ensemble = withReservation()
 
   ensemble.view([1, 3], [2])
@@ -66,7 +66,7 @@ test('a PROMISE that shows entries which are not on disk commits none of them', 
   assert.is(ensemble.words(1), 'word')
 })
 
-test('a member reserves again when its ballots are used up', () => {
+test('a member reserves more ballots when it runs out', () => {
   const ensemble = withReservation()
   let missed = 0
 
@@ -79,7 +79,7 @@ test('a member reserves again when its ballots are used up', () => {
   assert.is(missed, 1)
 })
 
-testRule(test, 'a member whose disk hangs stays out', 'promise-despite-backlog', (protocol) => {
+testRule(test, 'a member whose disk hangs stays out of the epoch', 'promise-despite-backlog', (protocol) => {
   const ensemble = withReservation(protocol)
 
   ensemble.pass(30_000)
@@ -87,39 +87,50 @@ testRule(test, 'a member whose disk hangs stays out', 'promise-despite-backlog',
   assert.equal(nextParticipants(ensemble), [1, 2])
 })
 
-testRule(test, 'a member whose backlog is full stays out', 'promise-despite-backlog', (protocol) => {
-  const ensemble = withReservation(protocol)
+testRule(
+  test,
+  'a member whose backlog is full stays out of the epoch',
+  'promise-despite-backlog',
+  (protocol) => {
+    const ensemble = withReservation(protocol)
 
-  for (let entry = 0; entry < 20; entry++) {
-    ensemble.submit(1, 'word')
-    ensemble.deliver()
-  }
+    for (let entry = 0; entry < 20; entry++) {
+      ensemble.submit(1, 'word')
+      ensemble.deliver()
+    }
 
-  assert.equal(nextParticipants(ensemble), [1, 2])
-})
+    assert.equal(nextParticipants(ensemble), [1, 2])
+  },
+)
 
-testRule(test, 'rounds stop waiting for a late member, until it is prompt', 'no-wait-budget', (protocol) => {
-  const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
-  const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
+testRule(
+  test,
+  'rounds stop waiting for a late member until it responds on time again',
+  'no-wait-budget',
+  (protocol) => {
+    const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
+    const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
+    ensemble.lose = (to, from, message) => {
+      if (from === 3 && message.type === 'promise') delayed.push({ dueMs: ensemble.now + 1000, to, message })
+      return from === 3
+    }
 
-  ensemble.lose = (to, from, message) => {
-    if (from === 3 && message.type === 'promise') delayed.push({ dueMs: ensemble.now + 1000, to, message })
-    return from === 3
-  }
-  ensemble.view(all)
-  let stalledMs = 0
-  while (ensemble.now < 120_000) {
-    ensemble.pass(50)
-    if (!ensemble.actor(2).state.active) stalledMs += 50
-    for (const { dueMs, to, message } of delayed) if (dueMs === ensemble.now) ensemble.inject(to, 3, message)
-  }
+    ensemble.view(all)
+    let stalledMs = 0
+    while (ensemble.now < 120_000) {
+      ensemble.pass(50)
+      if (!ensemble.actor(2).state.active) stalledMs += 50
+      for (const { dueMs, to, message } of delayed)
+        if (dueMs === ensemble.now) ensemble.inject(to, 3, message)
+    }
 
-  assert.ok(stalledMs < 2000, `stalled for ${stalledMs} ms`)
+    assert.ok(stalledMs < 2000, `stalled for ${stalledMs} ms`)
 
-  ensemble.lose = () => false
-  ensemble.pass(30_000)
-  assertAllHave(ensemble, '')
-})
+    ensemble.lose = () => false
+    ensemble.pass(30_000)
+    assertAllHave(ensemble, '')
+  },
+)
 
 test('a member that is always a little late can become a voter, even after it has spent its budget', () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
@@ -134,7 +145,6 @@ test('a member that is always a little late can become a voter, even after it ha
 
   for (let change = 0; change < 20; change++) {
     const voters = change % 2 === 0 ? [1, 2] : all
-
     ensemble.change(1, voters)
 
     for (let ms = 0; ms < 120_000 && `${state.voters.nodeids}` !== `${voters}`; ms += 10) {

@@ -12,27 +12,30 @@ import type { RoundState } from './round-state.ts'
 
 const test = suite('strangers')
 
-const preparesOf = (ensemble: Ensemble, id: number): number =>
+const countPrepares = (ensemble: Ensemble, id: number): number =>
   ensemble.transcript.filter((line) => line.startsWith(`${id}: prepare`)).length
-const others = (...nodeids: readonly number[]): { readonly voters: VoterSet } => ({
+const withVoters = (...nodeids: readonly number[]): { readonly voters: VoterSet } => ({
   voters: { nodeids, policy: 'majority' },
 })
 
-const three = { voters: [1, 2, 3] }
+const threeVoters = { voters: [1, 2, 3] }
 
 /**
- * Node 1 has its disk from `one`. Processes 102 and 103, on nodes 2 and 3, have disks from another ensemble.
+ * Node 1 has its disk from `firstGroup`. Processes 102 and 103, on nodes 2 and 3, have disks from another
+ * ensemble.
  */
-function besideOthers(one: Ensemble): Ensemble {
-  const two = new Ensemble(three)
+function mixWithOtherGroup(firstGroup: Ensemble): Ensemble {
+  const secondGroup = new Ensemble(threeVoters)
 
-  // Node 1 starts twice, so that the incarnations, and with them the group id, differ from those in `one`.
-  for (const id of [1, 1, 2, 3]) two.start(id)
-  two.view([1, 2, 3])
-  two.deliver()
-  const ensemble = new Ensemble(three)
-  for (const id of [2, 3]) ensemble.start(100 + id, {}, two.crash(id))
-  ensemble.start(1, {}, one.crash(1))
+  // Node 1 starts twice, so that the incarnations, and with them the group id, differ from those in
+  // `firstGroup`.
+  for (const id of [1, 1, 2, 3]) secondGroup.start(id)
+  secondGroup.view([1, 2, 3])
+  secondGroup.deliver()
+
+  const ensemble = new Ensemble(threeVoters)
+  for (const id of [2, 3]) ensemble.start(100 + id, {}, secondGroup.crash(id))
+  ensemble.start(1, {}, firstGroup.crash(1))
   return ensemble
 }
 
@@ -40,22 +43,23 @@ for (const stranger of [1, 5]) {
   test(`node ${stranger} with unrelated voters does not disturb the group of nodes 2, 3 and 4`, () => {
     const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
 
-    ensemble.start(stranger, others(stranger, 6))
+    ensemble.start(stranger, withVoters(stranger, 6))
     ensemble.view([2, 3, 4, stranger])
     ensemble.pass(60_000)
+
     ensemble.submit(3, 'word')
     ensemble.deliver()
 
     for (const id of [2, 3, 4]) assert.is(ensemble.words(id), 'word')
     for (const { stopped } of ensemble.actors.values()) assert.is(stopped, null)
     assert.is(ensemble.actor(stranger).state.group, null)
-    assert.ok(preparesOf(ensemble, stranger) <= 1, `${preparesOf(ensemble, stranger)} rounds`)
+    assert.ok(countPrepares(ensemble, stranger) <= 1, `${countPrepares(ensemble, stranger)} rounds`)
     assert.is(ensemble.transcript.filter((line) => line.includes('prepare')).length <= 3, true)
   })
 }
 
-test('a replica reports that its missing voters are here, but in another group', () => {
-  const ensemble = besideOthers(Ensemble.running(three, 1, 2, 3))
+test('a replica reports that its missing voters are present but belong to another group', () => {
+  const ensemble = mixWithOtherGroup(Ensemble.running(threeVoters, 1, 2, 3))
 
   ensemble.view([1, 102])
   ensemble.pass(1000)
@@ -103,10 +107,10 @@ test('a voter reports that its replaced peer has another policy, and no data', (
   assert.equal(ensemble.actor(1).state.obstacle, expected)
 })
 
-test('a stranger beside blank voters neither begins a group nor stops anybody', () => {
+test('a stranger among blank voters neither starts a group nor stops any replica', () => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3] }, 1, 2)
 
-  ensemble.start(4, others(1, 2, 3, 4))
+  ensemble.start(4, withVoters(1, 2, 3, 4))
   ensemble.view([1, 2, 4])
   ensemble.pass(10_000)
   for (const { state, stopped } of ensemble.actors.values()) {
@@ -118,8 +122,8 @@ test('a stranger beside blank voters neither begins a group nor stops anybody', 
   assert.ok(rounds <= 10_000 / 100, `${rounds} rounds in 10 s`)
 })
 
-test('a replica stops if a majority of its voters has begun another group', () => {
-  const ensemble = besideOthers(Ensemble.running(three, 1, 2, 3))
+test('a replica stops if a majority of its voters has started another group', () => {
+  const ensemble = mixWithOtherGroup(Ensemble.running(threeVoters, 1, 2, 3))
 
   ensemble.view([1, 102, 103])
   ensemble.pass(5000)
@@ -127,23 +131,23 @@ test('a replica stops if a majority of its voters has begun another group', () =
   assert.equal([ensemble.actor(1).stopped, ensemble.actor(102).stopped], ['other-group', null])
 })
 
-test('a voter that knows of no committed entry also stops if a majority has begun another group', () => {
-  const one = Ensemble.started(three, 1, 2, 3)
+test('a voter that knows of no committed entry also stops if a majority has started another group', () => {
+  const firstGroup = Ensemble.started(threeVoters, 1, 2, 3)
 
-  one.view([1, 2, 3])
-  one.lose = (_, __, { type }) => type === 'ack'
-  one.deliver()
-  const { blank, certain } = one.actor(1).state
+  firstGroup.view([1, 2, 3])
+  firstGroup.lose = (_, __, { type }) => type === 'ack'
+  firstGroup.deliver()
+  const { blank, certain } = firstGroup.actor(1).state
   assert.equal({ blank, certain }, { blank: false, certain: 0 })
 
-  const ensemble = besideOthers(one)
+  const ensemble = mixWithOtherGroup(firstGroup)
   ensemble.view([1, 102, 103])
   ensemble.pass(5000)
   assert.is(ensemble.actor(1).stopped, 'other-group')
 })
 
 test('an INSTALL of another group does not stop a replica that it lists', () => {
-  const ensemble = Ensemble.running(three, 1, 2, 3, 4)
+  const ensemble = Ensemble.running(threeVoters, 1, 2, 3, 4)
 
   const install = ensemble.actor(1).state.installed?.install
   assert.ok(install)
@@ -153,9 +157,9 @@ test('an INSTALL of another group does not stop a replica that it lists', () => 
   const group = { ...install.group, random: install.group.random + 1 }
 
   // A forged message can also name other incarnations of these processes.
-  const renamed = install.participants.map((each) => ({
-    ...each,
-    incarnation: (each.incarnation + 1) as Incarnation,
+  const renamed = install.participants.map((participant) => ({
+    ...participant,
+    incarnation: (participant.incarnation + 1) as Incarnation,
   }))
   for (const participants of [install.participants, renamed]) {
     for (const id of [1, 2, 3]) ensemble.inject(id, 4, { ...install, ballot, group, participants })
@@ -172,6 +176,7 @@ test('two processes that claim the same vote do not count, and start no rounds',
   ensemble.start(102)
   ensemble.view([1, 2, 102, 3])
   ensemble.pass(60_000)
+
   ensemble.submit(1, 'word')
   ensemble.deliver()
   assert.is(ensemble.words(3), 'word')
@@ -182,7 +187,7 @@ test('two processes that claim the same vote do not count, and start no rounds',
   assert.equal(prepares, ['1: prepare 2.1'])
 })
 
-test('no round starts if a second process claims a vote after the epoch has begun', () => {
+test('no round starts if a second process claims a vote after the epoch has started', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
   ensemble.start(102).slow = true
@@ -198,7 +203,7 @@ test('no round starts if a second process claims a vote after the epoch has begu
 test('a replica with a longer list of voters uses the voter set of the group that it meets', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
-  ensemble.start(4, { ...others(1, 2, 3, 4), mayVote: true })
+  ensemble.start(4, { ...withVoters(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
 
@@ -208,10 +213,10 @@ test('a replica with a longer list of voters uses the voter set of the group tha
   assert.is(state.commit, 2)
 })
 
-test("a replica with a longer list of voters uses the group's voter set even if it begins as the coordinator", () => {
+test("a replica with a longer list of voters uses the group's voter set even if it starts as the coordinator", () => {
   const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
 
-  ensemble.start(1, { ...others(1, 2, 3, 4), mayVote: true })
+  ensemble.start(1, { ...withVoters(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
 
@@ -220,7 +225,7 @@ test("a replica with a longer list of voters uses the group's voter set even if 
 })
 
 test('a replica without a group does not join one with another quorum policy', () => {
-  const ensemble = Ensemble.running(three, 1, 2, 3)
+  const ensemble = Ensemble.running(threeVoters, 1, 2, 3)
 
   ensemble.start(4, { voters: { nodeids: [1, 2, 3], policy: 'votequorum' } })
   ensemble.view([1, 2, 3, 4])
@@ -241,15 +246,16 @@ test('a ballot far above all others is ignored', () => {
 })
 
 for (const isListed of [true, false]) {
-  const what = isListed ? 'lists it' : 'does not list it'
+  const listing = isListed ? 'lists it' : 'does not list it'
 
-  test(`a replica silenced by a stranger's REFUSE starts rounds again after an INSTALL that ${what}`, () => {
+  test(`a replica silenced by a stranger's REFUSE starts rounds again after an INSTALL that ${listing}`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
-    ensemble.start(4, others(4))
+    ensemble.start(4, withVoters(4))
     ensemble.crash(1)
     ensemble.start(1)
     ensemble.view([1, 2, 3, 4])
+
     const { voters, commit, promised } = ensemble.actor(4).state
     const group = { random: 7, generation: noBallot, replaced: [] }
     const { ballot } = ensemble.actor(1).state.round as RoundState
@@ -260,6 +266,7 @@ for (const isListed of [true, false]) {
     // This replica's PROMISE is late, so the others install an epoch without it.
     if (!isListed) ensemble.actor(1).slow = true
     ensemble.pass(5000)
+
     ensemble.actor(1).slow = false
     ensemble.sync(1)
     ensemble.pass(10_000)
@@ -269,7 +276,7 @@ for (const isListed of [true, false]) {
 }
 
 // If all voters crash before they have stored a new group, perhaps only a learner has stored it. Such a group
-// never began. It must neither prevent the next group nor be mistaken for it (R5.23, R5.26, R5.27).
+// never started. It must neither prevent the next group nor be mistaken for it (R5.23, R5.26, R5.27).
 
 function blankMembers(...ids: readonly number[]): Ensemble {
   return Ensemble.started({ voters: [1, 2, 3] }, ...ids)
@@ -285,16 +292,18 @@ function onlyStoredBy(ensemble: Ensemble, id: number): void {
   ensemble.lose = () => false
 }
 
-test('if two learners remember different groups, a forced round continues the one that has begun', () => {
+test('if two learners remember different groups, a forced round continues the one that has started', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 5)
 
   ensemble.submit(5, 'kept')
   ensemble.deliver()
   const { group } = ensemble.actor(5).state
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.start(4)
   ensemble.view([1, 2, 3, 4], [5])
   onlyStoredBy(ensemble, 4)
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4, 5])
   ensemble.pass(500)
@@ -325,7 +334,7 @@ test('a listed standby that alone has stored the first epoch does not prevent th
   assert.equal([ensemble.words(3), ensemble.actor(3).state.voters.nodeids], ['begun', [1, 2]])
 })
 
-test('the log of a group that never began cannot be forced on another group', () => {
+test('the log of a group that never started cannot be forced on another group', () => {
   const ensemble = blankMembers(1, 2, 3, 4)
 
   ensemble.view([1, 2, 3, 4])
@@ -334,10 +343,12 @@ test('the log of a group that never began cannot be forced on another group', ()
   ensemble.pass(500)
   ensemble.submit(2, 'kept')
   ensemble.deliver()
+
   ensemble.crash(1)
   ensemble.start(1)
   ensemble.view([1, 2, 4])
   ensemble.pass(500)
+
   ensemble.force(1, { missing: [3], logOf: 4 })
   ensemble.pass(2000)
   assert.is(ensemble.words(2), 'kept')
@@ -373,12 +384,13 @@ test('a node that became a voter by force can continue the group after its resta
   assert.ok(ensemble.actor(4).state.active)
 })
 
-test("a new group can begin although a learner on a voter's node remembers a group that never began", () => {
+test("a new group can start even if a learner on a voter's node remembers a group that never started", () => {
   const ensemble = blankMembers(1, 2, 3)
 
   ensemble.start(103, { mayVote: false })
   ensemble.view([1, 2, 3, 103])
   onlyStoredBy(ensemble, 103)
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 103])
   ensemble.pass(5000)
@@ -386,13 +398,14 @@ test("a new group can begin although a learner on a voter's node remembers a gro
   assert.ok(ensemble.actor(1).state.commit > 0)
 })
 
-test('a forced group that never began does not replace a group that has begun', () => {
+test('a forced group that never started does not replace one that did', () => {
   const ensemble = blankMembers(1, 2, 4)
 
   ensemble.view([1, 2, 4])
   ensemble.pass(100)
   ensemble.force(1, { missing: [3] })
   onlyStoredBy(ensemble, 4)
+
   for (const id of [1, 2]) ensemble.crash(id)
   for (const id of [1, 2, 3]) ensemble.start(id)
   ensemble.view([1, 2, 3])
@@ -404,6 +417,7 @@ test('a forced group that never began does not replace a group that has begun', 
   ensemble.crash(1)
   ensemble.start(1)
   ensemble.takeTranscript()
+
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
   const { obstacle } = ensemble.actor(1)
@@ -412,21 +426,24 @@ test('a forced group that never began does not replace a group that has begun', 
   assert.is(obstacle, 'none')
 })
 
-test('a learner keeps its state beside a forced group that never began', () => {
+test('a learner keeps its state when it meets a forced group that never started', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 5)
 
   ensemble.submit(5, 'kept')
   ensemble.deliver()
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.start(4)
   ensemble.view([1, 2, 4], [5])
   ensemble.pass(100)
   ensemble.force(1, { missing: [3] })
   onlyStoredBy(ensemble, 4)
+
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4, 5])
   ensemble.pass(500)
   ensemble.takeTranscript()
+
   ensemble.force(1, {})
   ensemble.pass(2000)
 
@@ -434,9 +451,9 @@ test('a learner keeps its state beside a forced group that never began', () => {
   assert.is(ensemble.words(1), 'kept')
 })
 
-const otherVoters = 'a group that never began does not prevent a new one, even with other voters'
+const otherVotersTitle = 'a group that never started does not prevent a new one, even with other voters'
 
-testRule(test, otherVoters, 'unbegun-group-kept', (protocol) => {
+testRule(test, otherVotersTitle, 'unbegun-group-kept', (protocol) => {
   const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 4)
 
   ensemble.view([1, 2, 4])
@@ -444,6 +461,7 @@ testRule(test, otherVoters, 'unbegun-group-kept', (protocol) => {
   const voters: VoterSet = { nodeids: [1, 2], policy: 'majority' }
   ensemble.force(1, { missing: [3], voters })
   onlyStoredBy(ensemble, 4)
+
   ensemble.start(3)
   ensemble.restartBlank(1, 2, 3)
   ensemble.view([1, 2, 3, 4])
@@ -452,7 +470,7 @@ testRule(test, otherVoters, 'unbegun-group-kept', (protocol) => {
   assert.ok(ensemble.actor(3).state.commit > 0)
 })
 
-test('of two groups that never began, a forced round continues the one whose log the operator names', () => {
+test('given two groups that never started, a forced round continues the one whose log the operator names', () => {
   const ensemble = blankMembers(1, 2, 3, 4, 5)
 
   ensemble.view([1, 2, 3, 4], [5])
@@ -462,6 +480,7 @@ test('of two groups that never began, a forced round continues the one whose log
   ensemble.view([1, 2, 4, 5])
   ensemble.pass(500)
   const { random } = ensemble.actor(4).state.group as GroupId
+
   ensemble.force(1, { missing: [3] })
   ensemble.deliver()
   assert.is(ensemble.actor(1).state.obstacle?.reason, 'groups')
@@ -475,7 +494,7 @@ test('of two groups that never began, a forced round continues the one whose log
   }
 })
 
-test('blank voters do not begin a group if a learner names a group of other voters, which may exist elsewhere', () => {
+test('blank voters do not start a group if a learner names a group of other voters, which may exist elsewhere', () => {
   const ensemble = blankMembers(1, 2, 3)
   const voters: VoterSet = { nodeids: [5, 6, 7], policy: 'majority' }
 
@@ -506,9 +525,9 @@ function assertOneGroup(ensemble: Ensemble): void {
   }
 }
 
-const unstored = 'a learner whose group never began joins the group that the voters begin'
+const learnerTitle = 'a learner whose group never started joins the group that the voters start'
 
-testRule(test, `${unstored} while the learner is in the view`, 'unbegun-group-kept', (protocol) => {
+testRule(test, `${learnerTitle} while the learner is in the view`, 'unbegun-group-kept', (protocol) => {
   const ensemble = knownToLearnerOnly(protocol)
 
   ensemble.view([2, 3, 4], [1])
@@ -518,7 +537,7 @@ testRule(test, `${unstored} while the learner is in the view`, 'unbegun-group-ke
   assertOneGroup(ensemble)
 })
 
-testRule(test, `${unstored} while the learner is away`, 'unbegun-group-kept', (protocol) => {
+testRule(test, `${learnerTitle} while the learner is away`, 'unbegun-group-kept', (protocol) => {
   const ensemble = knownToLearnerOnly(protocol)
 
   ensemble.view([1, 2, 3])
@@ -529,17 +548,23 @@ testRule(test, `${unstored} while the learner is away`, 'unbegun-group-kept', (p
   assertOneGroup(ensemble)
 })
 
-testRule(test, `${unstored}, even if the coordinator has lost its disk`, 'unbegun-group-kept', (protocol) => {
-  const ensemble = knownToLearnerOnly(protocol)
+testRule(
+  test,
+  `${learnerTitle}, even if the coordinator has lost its disk`,
+  'unbegun-group-kept',
+  (protocol) => {
+    const ensemble = knownToLearnerOnly(protocol)
 
-  ensemble.view([1, 2, 3])
-  ensemble.pass(500)
-  ensemble.crash(1)
-  ensemble.start(1)
-  ensemble.view([1, 2, 3, 4])
-  ensemble.pass(500)
+    ensemble.view([1, 2, 3])
+    ensemble.pass(500)
 
-  assertOneGroup(ensemble)
-})
+    ensemble.crash(1)
+    ensemble.start(1)
+    ensemble.view([1, 2, 3, 4])
+    ensemble.pass(500)
+
+    assertOneGroup(ensemble)
+  },
+)
 
 test.run()

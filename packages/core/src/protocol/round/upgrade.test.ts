@@ -8,10 +8,10 @@ import { testRule } from '../test-rule.test-support.ts'
 
 const test = suite('upgrade')
 const all = [1, 2, 3]
-const ofEach = <T>(ensemble: Ensemble, select: (actor: ReturnType<Ensemble['actor']>) => T): T[] =>
+const mapActors = <T>(ensemble: Ensemble, select: (actor: ReturnType<Ensemble['actor']>) => T): T[] =>
   all.map((id) => select(ensemble.actor(id)))
-const versions = (ensemble: Ensemble) => ofEach(ensemble, ({ machine }) => machine.versions.machine)
-const trials = (ensemble: Ensemble) => ofEach(ensemble, (actor) => actor.trials)
+const versions = (ensemble: Ensemble) => mapActors(ensemble, ({ machine }) => machine.versions.machine)
+const trials = (ensemble: Ensemble) => mapActors(ensemble, (actor) => actor.trials)
 const installs = (ensemble: Ensemble) => ensemble.takeTranscript().filter((line) => line.includes('install'))
 
 /** Nodes 1 and 2 run versions 1 and 2. Node 3 runs only version 1. */
@@ -79,11 +79,11 @@ testRule(test, 'no command comes between the trial and the switch', 'outdated-tr
   ensemble.deliver()
 
   const { log } = ensemble.actor(1).state
-  const ofCommands = log.slice(0, log.last).findIndex(({ body }) => body.type === 'commands') + 1
-  assert.equal([log.versionsAt(ofCommands).machine, versions(ensemble)], [2, [2, 2, 2]])
+  const commandsIndex = log.slice(0, log.last).findIndex(({ body }) => body.type === 'commands') + 1
+  assert.equal([log.versionsAt(commandsIndex).machine, versions(ensemble)], [2, [2, 2, 2]])
 })
 
-test('after a failed trial, the group continues with its version, and tries again only in the next view', () => {
+test('after a failed trial, the group keeps its version and retries only in the next view', () => {
   const ensemble = almostUpgraded()
 
   ensemble.submit(1, unmigratable)
@@ -132,6 +132,7 @@ test('new views repeat a failed trial only after ten times its duration', () => 
   const ensemble = almostUpgraded()
   ensemble.submit(1, unmigratable)
   ensemble.deliver()
+
   upgradeLast(ensemble)
   ensemble.actor(1).hangsInTrial = true
   ensemble.deliverUntil(({ type }) => type === 'tried')
@@ -178,7 +179,7 @@ for (const hung of all) {
   })
 }
 
-test('no round begins while a majority is still in its trial', () => {
+test('no round starts while a majority is still in its trial', () => {
   const ensemble = almostUpgraded()
 
   upgradeLast(ensemble)
@@ -208,12 +209,13 @@ for (const fault of ['hold-ignored', 'rounds-while-held'] as const) {
   })
 }
 
-test('a held group accepts an old build, and switches at the release', () => {
+test('a held group accepts an old build, and upgrades once the hold is released', () => {
   const ensemble = almostUpgraded()
 
   submit(ensemble, 'hold')
   upgradeLast(ensemble)
   submit(ensemble, 'new')
+
   ensemble.start(3, runs(1, 1), ensemble.crash(3))
   ensemble.view(all)
   submit(ensemble, 'old')
@@ -244,9 +246,9 @@ testRule(
   },
 )
 
-test("a hold also keeps the protocol's version", () => {
+test('a hold also pins the protocol version', () => {
   const ensemble = Ensemble.running({ voters: all }, ...all)
-  const protocols = () => ofEach(ensemble, ({ machine }) => machine.versions.protocol)
+  const protocols = () => mapActors(ensemble, ({ machine }) => machine.versions.protocol)
 
   submit(ensemble, 'hold')
   for (const id of all) {
@@ -265,23 +267,28 @@ const refund = "command 'refund'"
 const addsRefund = { added: [refund], removed: [] }
 
 for (const changed of [1, 3]) {
-  testRule(test, `node ${changed} is left out if it has other names`, 'other-names-counted', (protocol) => {
-    const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
+  testRule(
+    test,
+    `node ${changed} is left out if its command names differ`,
+    'other-names-counted',
+    (protocol) => {
+      const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
 
-    ensemble.start(changed, runs(1, 1, [refund]), ensemble.crash(changed))
-    ensemble.view(all)
-    ensemble.submit(changed, 'refund')
-    ensemble.submit(2, 'buy')
-    ensemble.pass(60_000)
-    assert.is(ensemble.words(2), 'buy')
+      ensemble.start(changed, runs(1, 1, [refund]), ensemble.crash(changed))
+      ensemble.view(all)
+      ensemble.submit(changed, 'refund')
+      ensemble.submit(2, 'buy')
+      ensemble.pass(60_000)
+      assert.is(ensemble.words(2), 'buy')
 
-    const needed = { protocol: 1, machine: 1 }
-    const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
-    assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
-  })
+      const needed = { protocol: 1, machine: 1 }
+      const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
+      assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
+    },
+  )
 }
 
-test('a group does not begin with different names, and the report blames the minority', () => {
+test('a group does not start if command names differ, and the report blames the minority', () => {
   const ensemble = new Ensemble({ voters: all })
 
   for (const id of all) ensemble.start(id, runs(1, 1, id === 1 ? [refund] : []))
@@ -293,7 +300,7 @@ test('a group does not begin with different names, and the report blames the min
   assert.equal([group, obstacle], [null, { reason: 'version', needed, nodeids: [1], names: addsRefund }])
 })
 
-test('the group keeps its version while the programs have different names for the next one', () => {
+test('the group keeps its version while the builds disagree on the names in the next version', () => {
   const ensemble = almostUpgraded()
 
   upgradeLast(ensemble, [refund])

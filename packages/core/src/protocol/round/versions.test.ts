@@ -8,15 +8,16 @@ import { Ensemble, runs } from '../ensemble.test-support.ts'
 import { agreedAt } from './versions.ts'
 
 const test = suite('versions')
-const agreed = (ensemble: Ensemble, id: number): number => {
+const agreedVersion = (ensemble: Ensemble, id: number): number => {
   const { log } = ensemble.actor(id).state
   return log.versionsAt(log.last).machine
 }
 
 /** Nodes 1, 2 and so on, with the lowest and highest machine version of each. */
-function group(...ranges: readonly (readonly [number, number])[]): Ensemble {
+function startGroup(...ranges: readonly (readonly [number, number])[]): Ensemble {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
   for (const [i, [lowest, highest]] of ranges.entries()) ensemble.start(i + 1, runs(lowest, highest))
+
   ensemble.view(ranges.map((_, i) => i + 1))
   ensemble.deliver()
   ensemble.takeTranscript()
@@ -24,11 +25,11 @@ function group(...ranges: readonly (readonly [number, number])[]): Ensemble {
 }
 
 test('a new group agrees on the highest version that all members can run', () => {
-  assert.is(agreed(group([1, 2], [1, 3], [1, 2]), 3), 2)
+  assert.is(agreedVersion(startGroup([1, 2], [1, 3], [1, 2]), 3), 2)
 })
 
-test('a group without a common version does not begin, and reports which members are too old', () => {
-  const ensemble = group([1, 1], [2, 3], [2, 3])
+test('a group without a common version does not start, and reports which members are too old', () => {
+  const ensemble = startGroup([1, 1], [2, 3], [2, 3])
 
   assert.is(ensemble.actor(1).state.group, null)
 
@@ -37,33 +38,31 @@ test('a group without a common version does not begin, and reports which members
 })
 
 test('the agreed version is raised only if every voter participates', () => {
-  const ensemble = group([1, 1], [1, 2], [1, 2])
-
-  assert.is(agreed(ensemble, 3), 1)
+  const ensemble = startGroup([1, 1], [1, 2], [1, 2])
+  assert.is(agreedVersion(ensemble, 3), 1)
 
   ensemble.view([2, 3], [1])
   ensemble.deliver()
-  assert.is(agreed(ensemble, 3), 1)
+  assert.is(agreedVersion(ensemble, 3), 1)
 
   const disk = ensemble.crash(1)
   ensemble.start(1, runs(1, 2), disk)
   ensemble.view([1, 2, 3])
   ensemble.deliver()
-  for (const id of [1, 2, 3]) assert.is(agreed(ensemble, id), 2)
+  for (const id of [1, 2, 3]) assert.is(agreedVersion(ensemble, id), 2)
 })
 
-test('a learner with an old program prevents a higher version only while it is in the view', () => {
-  const ensemble = group([1, 2], [1, 2], [1, 2], [1, 1])
-
-  assert.is(agreed(ensemble, 3), 1)
+test('a learner with an old build blocks an upgrade only while it is in the view', () => {
+  const ensemble = startGroup([1, 2], [1, 2], [1, 2], [1, 1])
+  assert.is(agreedVersion(ensemble, 3), 1)
 
   ensemble.view([1, 2, 3])
   ensemble.deliver()
-  assert.is(agreed(ensemble, 3), 2)
+  assert.is(agreedVersion(ensemble, 3), 2)
 })
 
-test('if too few members can run the agreed version, no epoch begins, and those that cannot are reported', () => {
-  const ensemble = group([1, 2], [1, 2], [1, 2])
+test('if too few members can run the agreed version, no epoch starts and the incompatible members are reported', () => {
+  const ensemble = startGroup([1, 2], [1, 2], [1, 2])
 
   for (const id of [2, 3]) ensemble.start(id, runs(1, 1), ensemble.crash(id))
   ensemble.view([1, 2, 3])
@@ -76,7 +75,7 @@ test('if too few members can run the agreed version, no epoch begins, and those 
 
 for (const tooOld of [1, 3, 4]) {
   test(`node ${tooOld} does not count towards the quorum and starts no rounds if it cannot run the agreed version`, () => {
-    const ensemble = group([1, 2], [1, 2], [1, 2])
+    const ensemble = startGroup([1, 2], [1, 2], [1, 2])
 
     if (tooOld < 4) ensemble.crash(tooOld)
     ensemble.start(tooOld, runs(1, 1))
@@ -90,29 +89,30 @@ for (const tooOld of [1, 3, 4]) {
     assert.ok(
       notices.some((notice) => JSON.stringify(notice) === JSON.stringify({ notice: 'obstacle', obstacle })),
     )
-    for (const id of [1, 2, 3].filter((each) => each !== tooOld)) assert.ok(ensemble.actor(id).state.active)
+    for (const id of [1, 2, 3].filter((nodeid) => nodeid !== tooOld))
+      assert.ok(ensemble.actor(id).state.active)
 
-    const said = ensemble.takeTranscript()
-    assert.is(said.filter((line) => line.includes('prepare')).length, 1)
-    assert.is(said.filter((line) => line.includes('refuse')).length, 0)
+    const transcript = ensemble.takeTranscript()
+    assert.is(transcript.filter((line) => line.includes('prepare')).length, 1)
+    assert.is(transcript.filter((line) => line.includes('refuse')).length, 0)
   })
 }
 
 test('a member that cannot run the agreed version starts no rounds in a view without a quorum', () => {
-  const ensemble = group([1, 2], [1, 2], [1, 2])
+  const ensemble = startGroup([1, 2], [1, 2], [1, 2])
 
   for (const id of [1, 3]) ensemble.crash(id)
   ensemble.start(1, runs(1, 1))
   ensemble.view([1, 2])
   ensemble.pass(60_000)
 
-  const said = ensemble.takeTranscript()
-  assert.ok(said.includes('1! version'))
-  assert.ok(said.filter((line) => line.startsWith('1: prepare')).length <= 1)
+  const transcript = ensemble.takeTranscript()
+  assert.ok(transcript.includes('1! version'))
+  assert.ok(transcript.filter((line) => line.startsWith('1: prepare')).length <= 1)
 })
 
-test('a late PROMISE of a member that cannot run the agreed version starts no round', () => {
-  const ensemble = group([1, 2], [1, 2], [1, 2])
+test('a late PROMISE from a member that cannot run the agreed version starts no round', () => {
+  const ensemble = startGroup([1, 2], [1, 2], [1, 2])
 
   ensemble.start(4, runs(1, 1)).slow = true
   ensemble.view([1, 2, 3, 4])
@@ -130,6 +130,7 @@ test('a VIEW entry raises the version of a joiner that has just received a snaps
   for (const id of [1, 2, 3]) ensemble.start(id, runs(1, id === 1 ? 1 : 2))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
+
   ensemble.view([1, 2], [3])
   ensemble.deliver()
   ensemble.submit(2, 'word')
@@ -139,20 +140,20 @@ test('a VIEW entry raises the version of a joiner that has just received a snaps
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'snapshot')
   while (ensemble.actor(3).state.commit < 3) ensemble.deliver(1)
-  assert.is(agreed(ensemble, 3), 1)
+  assert.is(agreedVersion(ensemble, 3), 1)
 
   ensemble.start(1, runs(1, 2), ensemble.crash(1))
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   for (const id of [1, 2, 3]) {
-    assert.is(agreed(ensemble, id), 2)
+    assert.is(agreedVersion(ensemble, id), 2)
     assert.is(ensemble.actor(id).machine.versions.machine, 2)
     assert.is(ensemble.words(id), 'word')
   }
 })
 
 test('a new epoch takes the versions agreed at its base, not those at the end of a longer log', () => {
-  const ensemble = group([1, 1], [1, 2], [1, 2])
+  const ensemble = startGroup([1, 1], [1, 2], [1, 2])
   const { self, log } = ensemble.actor(3).state
   const promise = {
     commit: 1,
@@ -160,7 +161,6 @@ test('a new epoch takes the versions agreed at its base, not those at the end of
     agreed: { protocol: 1, machine: 2 },
     agreedAtCommit: { protocol: 1, machine: 1 },
   } as unknown as PromiseMessage
-
   const responses = [{ from: self, promise, atMs: 0 }]
 
   assert.is(agreedAt({ index: 1, chain: log.lastChain }, responses).machine, 1)
@@ -174,6 +174,7 @@ test('a joiner that cannot run the committed entries is reported if nothing can 
   ensemble.start(2, runs(1, 1))
   ensemble.view([1, 2])
   ensemble.deliver()
+
   ensemble.crash(2)
   ensemble.start(2, runs(1, 2))
   ensemble.lose = (_, from, { type }) => from === 2 && type === 'ack'
@@ -196,16 +197,16 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
 
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'promise')
-  const real = ensemble.actor(2).state.promise
-  assert.ok(real)
+  const realPromise = ensemble.actor(2).state.promise
+  assert.ok(realPromise)
 
-  const { ballot } = real
+  const { ballot } = realPromise
   const { role, storeId, group, voters, epoch, commit } = ensemble.actor(2).state
 
-  // A false PROMISE, as another process of node 2 could send it.
-  const made = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
+  // A forged PROMISE, such as another process on node 2 could send.
+  const fields = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
   const agreed = { protocol: 1, machine: 9, names: [] }
-  ensemble.inject(3, 2, { type: 'promise', ballot, ...made, agreed } as unknown as PromiseMessage)
+  ensemble.inject(3, 2, { type: 'promise', ballot, ...fields, agreed } as unknown as PromiseMessage)
   assert.is(ensemble.actor(3).state.uncounted, 'left-out')
 
   ensemble.deliver()

@@ -1,4 +1,4 @@
-// Scenes for tests of the policy `votequorum`. Every ring is quorate, as with `two_node`.
+// Helpers for tests of the `votequorum` policy. Every ring is quorate, as with `two_node`.
 
 import * as assert from 'uvu/assert'
 import type { VoterSet } from '../../model/group.ts'

@@ -35,7 +35,6 @@ test('both voters restart in turn, and a later partition has no writer', () => {
 
   for (const id of [2, 1]) {
     leave(ensemble, id)
-
     assert.is(handOver(ensemble, id), 'pending')
 
     ensemble.deliver()
@@ -82,10 +81,10 @@ test('a voter that has handed over does not vote again in a later round', () => 
   assert.ok(commits(ensemble, 1, 'alone'))
 })
 
-/** More messages than a hand-over has. */
+/** Numbers of delivered messages, which cover every step of a hand-over. */
 const steps = Array.from({ length: 12 }, (_, count) => count)
 
-test('two voters that stop concurrently both finish, whenever the second one starts', () => {
+test('two voters that stop concurrently both finish, no matter when the second one starts', () => {
   for (const first of [1, 2]) {
     for (const count of steps) {
       const ensemble = pair()
@@ -109,7 +108,7 @@ test('two voters that stop concurrently both finish, whenever the second one sta
   }
 })
 
-test('if the leaving voter crashes in any step, the other one needs at most a fencing report', () => {
+test('if the leaving voter crashes at any step, the other one needs at most a fencing report', () => {
   for (const count of steps) {
     const ensemble = pair()
 
@@ -125,7 +124,7 @@ test('if the leaving voter crashes in any step, the other one needs at most a fe
   }
 })
 
-test('if the other voter crashes in any step, the hand-over ends when it is back', () => {
+test('if the other voter crashes at any step, the hand-over completes once it returns', () => {
   for (const count of steps) {
     const ensemble = pair()
 
@@ -205,7 +204,7 @@ testRule(test, 'a voter that is still a standby does not continue alone', 'alone
   assert.not(isPrimary(ensemble, 2))
 })
 
-test('the only voter hands over to one that is still catching up', () => {
+test('the sole voter hands over to a peer that is still catching up', () => {
   const ensemble = pair()
 
   maintainNode2(ensemble)
@@ -224,7 +223,7 @@ test('the only voter hands over to one that is still catching up', () => {
   assert.is(ensemble.words(2), 'both alone later')
 })
 
-test('the only voter waits for one whose first PROMISE is late', () => {
+test('the sole voter waits for a peer whose first PROMISE is late', () => {
   const ensemble = pair()
 
   maintainNode2(ensemble)
@@ -258,26 +257,26 @@ test('a voter whose PROMISEs are always late votes again', () => {
   }
 })
 
-test('fencing helps if the disk of a voter with reserved ballots hangs', () => {
+test('fencing unblocks the group if the disk of a voter with reserved ballots hangs', () => {
   const ensemble = pair()
 
   maintainNode2(ensemble)
-  const second = ensemble.actor(2)
-  second.slow = true
+  const node2 = ensemble.actor(2)
+  node2.slow = true
   meet(ensemble, [1, 2])
-  second.slow = false
+  node2.slow = false
   ensemble.sync(2)
   ensemble.pass(60_000)
-  assert.ok(second.state.reservedOnDisk.number > second.state.promised.number)
+  assert.ok(node2.state.reservedOnDisk.number > node2.state.promised.number)
 
-  second.slow = true
+  node2.slow = true
   meet(ensemble, [1, 2])
   meet(ensemble, [1])
   fence(ensemble, 1, 2)
   assert.ok(commits(ensemble, 1, 'later'))
 })
 
-test('the clock of a voter that returns counts for the time of day', () => {
+test("a returning voter's clock counts towards the time of day", () => {
   const ensemble = pair()
 
   maintainNode2(ensemble)

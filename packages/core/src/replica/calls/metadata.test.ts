@@ -9,12 +9,11 @@ const test = suite('replica.metadata')
 const increment = (value: unknown): number => Number(value ?? 0) + 1
 
 test(
-  'concurrent updates at all replicas lose nothing, and the history does not show them',
+  'concurrent updates on all replicas are all applied, and stay out of the history',
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll(() => ({ history: {} }))
 
     const updates = [...replicas, ...replicas].map(({ metadata }) => metadata.update('secret', increment))
-
     assert.equal((await Promise.all(updates)).toSorted(), [1, 2, 3, 4, 5, 6])
 
     for (const replica of replicas) {
@@ -30,10 +29,10 @@ test(
   onCluster(async (cluster) => {
     const limits = { retainedEntriesMax: 1 }
     const [first, , third] = await cluster.openAll(() => ({ limits }))
-
     await third?.close()
     await first?.metadata.update('owner', () => ({ name: 'ann' }))
     for (let count = 0; count < 20; count++) await first?.submit.add(1)
+
     const blank = await cluster.open(3, { limits })
     const reported: unknown[] = []
     blank.on('metadata', () => reported.push(blank.metadata.records.get('owner')))
@@ -45,7 +44,7 @@ test(
 )
 
 test(
-  'a replica that crashes in an idle group, and restarts without a majority, has the last change',
+  'a replica that crashes in an idle group still has the last change after restarting without a majority',
   onCluster(async (cluster) => {
     const disk = new MemoryDisk()
     const storage = disk.open()
@@ -64,11 +63,11 @@ test(
 )
 
 test(
-  'records beyond the limit are refused, and a deletion makes room',
+  'records beyond the limit are rejected, and a deletion makes room',
   onOneNode(async (cluster) => {
     const { metadata } = await cluster.open(1)
-
     const fill = (key: string) => failureOf(metadata.update(key, () => 'x'.repeat(500_000)))
+
     for (const key of 'abcdefgh') assert.is(await fill(key), 'fulfilled')
     assert.is(await fill('i'), 'MetadataFull unapplied')
 

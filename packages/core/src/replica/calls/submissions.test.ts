@@ -1,4 +1,4 @@
-// Deadlines, signals, back-pressure and closing. Each command gets exactly one answer.
+// Deadlines, signals, back-pressure and closing. Each command settles exactly once.
 
 import { getEventListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,7 +17,7 @@ import { Submissions } from './submissions.ts'
 const test = suite('open calls')
 type Three = [CounterReplica, CounterReplica, CounterReplica]
 
-/** Node 1 receives nothing from the others, but its view does not change. So its commands stay in flight. */
+/** Node 1 receives nothing from the others, but its view does not change, so its commands stay in flight. */
 async function withHungOthers(cluster: Cluster): Promise<Three> {
   const replicas = (await cluster.openAll()) as Three
   cluster.network.withhold(1, [2, 3])
@@ -117,11 +117,11 @@ const isBadOption = ({ code, outcome }: QuorateError): boolean =>
   code === 'BadOption' && outcome === 'unapplied'
 
 test(
-  'an invalid deadline or signal is refused before anything is sent',
+  'an invalid deadline or signal is rejected before anything is sent',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
 
-    const wrong = [
+    const invalidOptions = [
       { deadlineMs: -1 },
       { deadlineMs: '5' },
       { signal: new AbortController() },
@@ -131,27 +131,28 @@ test(
       5,
     ]
 
-    for (const call of wrong) {
+    for (const call of invalidOptions) {
       assert.throws(() => replica.with(call as never), isBadOption)
       assert.is(await failureOf(replica.read(() => 1, call as never)), 'BadOption unapplied')
       assert.is(await failureOf(replica.ready(call as never)), 'BadOption unapplied')
     }
+
     assert.is(await replica.with({ deadlineMs: Number.POSITIVE_INFINITY }).submit.add(1), 1)
   }),
 )
 
 test(
-  'many calls can share one signal without a warning of Node.js',
+  'many calls can share one signal without a Node.js warning',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
     const warnings: Error[] = []
-    const note = (warning: Error) => warnings.push(warning)
+    const recordWarning = (warning: Error) => warnings.push(warning)
+    process.on('warning', recordWarning)
 
-    process.on('warning', note)
     const { signal } = new AbortController()
     await Promise.all(Array.from({ length: 50 }, () => replica.with({ signal }).submit.add(1)))
     await sleep(5)
-    process.off('warning', note)
+    process.off('warning', recordWarning)
 
     assert.equal(warnings, [])
   }),
@@ -163,12 +164,12 @@ test(
     const [replica] = await withoutQuorum(cluster, { limits: { openCommandsMax: 10 } })
     const responses = Array.from({ length: 25 }, () => replica.submit.add(1))
 
-    const given = failureOf(replica.with({ deadlineMs: 20 }).submit.add(1000))
+    const expiring = failureOf(replica.with({ deadlineMs: 20 }).submit.add(1000))
     assert.equal(
       { ...replica.status.pending },
       { commands: 26, waiting: 16, bytes: replica.status.pending.bytes, reads: 0 },
     )
-    assert.is(await given, 'DeadlineExceeded unapplied')
+    assert.is(await expiring, 'DeadlineExceeded unapplied')
     assert.is(replica.status.pending.waiting, 15)
 
     cluster.network.heal()
@@ -181,7 +182,7 @@ test(
 )
 
 test(
-  "with overload: 'reject', commands above openCommandsMax are rejected until others are answered",
+  "with overload: 'reject', commands above openCommandsMax are rejected until others complete",
   onCluster(async (cluster) => {
     const overload = { overload: 'reject', limits: { openCommandsMax: 3 } }
     const [replica] = await withoutQuorum(cluster, overload)
@@ -213,7 +214,7 @@ test(
 )
 
 test(
-  'openCommandsMax also limits reads, including those that were given up',
+  'openCommandsMax also limits reads, including abandoned ones',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 5 } }))) as Three
 
@@ -231,7 +232,7 @@ test(
   }),
 )
 
-test('a command that does not fit into one message is refused', async () => {
+test('a command that does not fit into one message is rejected', async () => {
   const network = new MemoryNetwork({ nodes: [1], messageBytesMax: 10_000 })
   const transport = network.node(1)
 
@@ -247,7 +248,7 @@ test('a command that does not fit into one message is refused', async () => {
 })
 
 test(
-  '`close` answers every open call, and says which commands may still be applied',
+  '`close` rejects every pending call, and reports which commands may still be applied',
   onCluster(async (cluster) => {
     const [replica, second] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 3 } }))) as Three
 
@@ -273,6 +274,7 @@ test(
   '`close` can be called twice, and `await using` closes a replica',
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
+
     await Promise.all([first.close(), first.close()])
     await first[Symbol.asyncDispose]()
     await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
@@ -280,7 +282,7 @@ test(
 )
 
 /** Submissions without a replica. `sent` has the names of the commands that the engine has received. */
-function alone(openCommandsMax: number, openBytesMax: number) {
+function createSubmissions(openCommandsMax: number, openBytesMax: number) {
   const sent: string[] = []
   const submissions = new Submissions({
     overload: 'wait',
@@ -310,8 +312,8 @@ function alone(openCommandsMax: number, openBytesMax: number) {
   return { sent, submissions, submit, respond }
 }
 
-test('waiting commands are admitted in order when others are answered', () => {
-  const { sent, submissions, submit, respond } = alone(2, 1000)
+test('waiting commands are admitted in order as others complete', () => {
+  const { sent, submissions, submit, respond } = createSubmissions(2, 1000)
 
   for (const name of ['a', 'b', 'c', 'd']) void submit(name, 10)
   assert.equal(sent, ['a', 'b'])
@@ -324,9 +326,9 @@ test('waiting commands are admitted in order when others are answered', () => {
   assert.equal(sent, ['a', 'b', 'c', 'd'])
 })
 
-test('a small command does not overtake a large one that waits', () => {
-  const { sent, submissions, submit } = alone(10, 1000)
-  const { signal, abort } = aborting()
+test('a small command does not overtake a large one that is waiting', () => {
+  const { sent, submissions, submit } = createSubmissions(10, 1000)
+  const { signal, abort } = createAborter()
 
   void submit('first', 600)
   void submit('large', 600, signal)
@@ -339,7 +341,7 @@ test('a small command does not overtake a large one that waits', () => {
 })
 
 test('a command above openBytesMax is admitted when no other is open', () => {
-  const { sent, submissions, submit, respond } = alone(10, 100)
+  const { sent, submissions, submit, respond } = createSubmissions(10, 100)
 
   void submit('large', 500)
   void submit('small', 1)
@@ -352,43 +354,43 @@ test('a command above openBytesMax is admitted when no other is open', () => {
 })
 
 test('onAbort calls each listener once, except those that were removed', () => {
-  const { signal, abort } = aborting()
-  const heard: string[] = []
+  const { signal, abort } = createAborter()
+  const calls: string[] = []
+  onAbort(signal, () => calls.push('first'))
+  const unsubscribe = onAbort(signal, () => calls.push('ended'))
+  onAbort(signal, () => calls.push('last'))
 
-  onAbort(signal, () => heard.push('first'))
-  const end = onAbort(signal, () => heard.push('ended'))
-  onAbort(signal, () => heard.push('last'))
-  end()
+  unsubscribe()
   abort()
   abort()
 
-  assert.equal(heard, ['first', 'last'])
+  assert.equal(calls, ['first', 'last'])
 })
 
-test('onAbort adds only one listener to a signal, and removes it when the last call ends', () => {
-  const { signal } = aborting()
+test('onAbort adds only one listener to a signal, and removes it when the last call completes', () => {
+  const { signal } = createAborter()
 
-  const ends = Array.from({ length: 50 }, () => onAbort(signal, () => {}))
+  const unsubscribers = Array.from({ length: 50 }, () => onAbort(signal, () => {}))
   assert.is(getEventListeners(signal, 'abort').length, 1)
 
-  for (const end of ends) end()
+  for (const unsubscribe of unsubscribers) unsubscribe()
   assert.is(getEventListeners(signal, 'abort').length, 0)
 })
 
 test('removing a listener twice does not affect other listeners', () => {
-  const { signal, abort } = aborting()
-  const heard: string[] = []
-  const end = onAbort(signal, () => heard.push('ended'))
+  const { signal, abort } = createAborter()
+  const calls: string[] = []
+  const unsubscribe = onAbort(signal, () => calls.push('ended'))
 
-  end()
-  onAbort(signal, () => heard.push('again'))
-  end()
+  unsubscribe()
+  onAbort(signal, () => calls.push('again'))
+  unsubscribe()
   abort()
 
-  assert.equal(heard, ['again'])
+  assert.equal(calls, ['again'])
 })
 
-function aborting(): { readonly signal: AbortSignal; abort(): void } {
+function createAborter(): { readonly signal: AbortSignal; abort(): void } {
   const controller = new AbortController()
   return { signal: controller.signal, abort: () => controller.abort() }
 }

@@ -50,20 +50,21 @@ function search(timers: readonly CronTimer[], isLast: boolean): { submitted: str
   return { submitted, failed }
 }
 
-test('only the last member to search ends a timer with an unknown time zone', () => {
+test('only the last member to search cancels a timer with an unknown time zone', () => {
   const timers = [timer('known', 'Europe/Berlin'), timer('unknown', 'Mars/Olympus')]
+
   equal(search(timers, false), { submitted: ['known'], failed: [] })
   equal(search(timers, true), { submitted: ['known', 'unknown'], failed: ['unknown'] })
 })
 
-test('a timer with an invalid expression ends at once, because no member could compute its times', () => {
+test('a timer with an invalid expression is cancelled immediately, because no member could compute its times', () => {
   const timers = [timer('invalid', 'Europe/Berlin', '61 * * * *')]
   equal(search(timers, false), { submitted: ['invalid'], failed: ['invalid'] })
 })
 
 /**
- * Creates the second member, which searches only if the first one does not. The test ends a wait of this
- * member by calling the function in `waits`. `missing` are the timers whose next times are needed.
+ * Creates the second member, which searches only if the first one does not. Calling a function in `waits`
+ * fires one of its timeouts. `missing` lists the timers whose next times are needed.
  */
 function secondMember(missing: CronTimer[]) {
   const waits = new Set<() => void>()
@@ -71,6 +72,7 @@ function secondMember(missing: CronTimer[]) {
     waits.add(fire)
     return () => waits.delete(fire)
   }
+
   const member = new CronSearch({
     clock: { ...systemClock, setTimer },
     timersToSearch: (max) => missing.slice(0, max),
@@ -83,7 +85,7 @@ function secondMember(missing: CronTimer[]) {
   return { member, waits }
 }
 
-const manyTimers = (): CronTimer[] => Array.from({ length: 500 }, (_, place) => timer(`${place}`, 'UTC'))
+const manyTimers = (): CronTimer[] => Array.from({ length: 500 }, (_, index) => timer(`${index}`, 'UTC'))
 
 test('if the first member does not search, the second waits once, and then searches for all timers', async () => {
   const missing = manyTimers()
@@ -113,7 +115,7 @@ test('the second member waits as long as the first one makes progress', () => {
   not(waits.has(before as () => void))
 })
 
-test('a restarted replica does not end a timer before it has a quorum, because another node may know the time zone', async () => {
+test('a restarted replica does not cancel a timer before it has a quorum, because another node may know the time zone', async () => {
   const machine = defineMachine({
     name: 'nightly',
     version: 1,
@@ -129,15 +131,15 @@ test('a restarted replica does not end a timer before it has a quorum, because a
   const disk = new MemoryDisk()
   const open = (nodeid: number, storage: Storage) =>
     openReplica({ machine, group: 'test', voters: [1, 2], transport: network.node(nodeid), storage })
-  const both = await Promise.all([open(1, disk.open()), open(2, new MemoryDisk().open())])
+  const replicas = await Promise.all([open(1, disk.open()), open(2, new MemoryDisk().open())])
 
-  await both[0].submit.plan()
-  await Promise.all(both.map((replica) => replica.close()))
-  const alone = await open(1, disk.open())
+  await replicas[0].submit.plan()
+  await Promise.all(replicas.map((replica) => replica.close()))
+  const restarted = await open(1, disk.open())
 
-  equal(alone.status.pending.commands, 0)
+  equal(restarted.status.pending.commands, 0)
 
-  await alone.close()
+  await restarted.close()
 })
 
 test.run()

@@ -4,7 +4,7 @@ import { encode } from '../../machine/data/encode.ts'
 import { systemClock } from '../open/clock.ts'
 import { Attempt, type EffectAttempt, type EffectHandler } from './attempt.ts'
 
-function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
+function startAttempt(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
   return new Attempt({
     effect: {
       key: 'a',
@@ -37,23 +37,22 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
   })
 }
 
-test('a handler that continues after a pause of the process sees at once that it must end', async () => {
+test('a handler that resumes after a process pause immediately sees that it was aborted', async () => {
   let leftMs = 3000
-  let seen = {} as EffectAttempt
+  let captured = {} as EffectAttempt
 
-  const attempt = begin(
-    async (_, given) => {
-      seen = given
+  const attempt = startAttempt(
+    async (_, context) => {
+      captured = context
 
-      assert.not(given.signal.aborted)
+      assert.not(context.signal.aborted)
+      context.signal.throwIfAborted()
+      assert.ok(context.lease.expiresAtNs() > process.hrtime.bigint())
 
-      given.signal.throwIfAborted()
-      assert.ok(given.lease.expiresAtNs() > process.hrtime.bigint())
-
-      // There is still time to end child processes, but not to begin anything.
+      // There is still time to kill child processes, but not to start new work.
       leftMs = 2000
-      assert.ok(given.signal.aborted)
-      assert.ok(given.lease.expiresAtNs() > process.hrtime.bigint())
+      assert.ok(context.signal.aborted)
+      assert.ok(context.lease.expiresAtNs() > process.hrtime.bigint())
 
       return 'too late'
     },
@@ -61,18 +60,21 @@ test('a handler that continues after a pause of the process sees at once that it
   )
 
   assert.equal(await attempt.outcome, { status: 'lost' })
-  assert.throws(() => seen.signal.throwIfAborted(), /The lease has expired/)
-  assert.is(seen.lease.expiresAtNs(), 0n)
+  assert.throws(() => captured.signal.throwIfAborted(), /The lease has expired/)
+  assert.is(captured.lease.expiresAtNs(), 0n)
 })
 
 test('a pause of the process while `expiresAtNs` runs does not extend the lease', async () => {
-  let lookedAtNs = 0n
+  let checkedAtNs = 0n
   const leaseLeftMs = (): number => {
-    lookedAtNs = process.hrtime.bigint()
+    checkedAtNs = process.hrtime.bigint()
     return 3000
   }
 
-  const attempt = begin((_, { lease }) => lease.expiresAtNs() <= lookedAtNs + 3_000_000_000n, leaseLeftMs)
+  const attempt = startAttempt(
+    (_, { lease }) => lease.expiresAtNs() <= checkedAtNs + 3_000_000_000n,
+    leaseLeftMs,
+  )
 
   assert.equal(await attempt.outcome, { status: 'done', result: true })
 })

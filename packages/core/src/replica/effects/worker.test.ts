@@ -18,7 +18,7 @@ const rules = {
 const self = { nodeid: 1, incarnation: 7 as Incarnation }
 
 /** Returns a worker that is cut off from its group. */
-const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
+const createWorker = (effects: Effects, options: object = {}): EffectWorker =>
   new EffectWorker({
     onFailure: () => {},
     warn: () => {},
@@ -32,14 +32,14 @@ const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
     ...options,
   })
 
-test('ending an offer a second time does not end a later offer', async () => {
-  const worker = workerOf(new Effects())
+test('withdrawing an offer twice does not withdraw a later offer', async () => {
+  const worker = createWorker(new Effects())
   const work = new Map([['run', { handler: () => {}, rules, concurrency: 1 }]])
-  const end = worker.add(work)
+  const withdraw = worker.add(work)
 
-  await end()
+  await withdraw()
   worker.add(work)
-  await end()
+  await withdraw()
 
   ok(worker.isActive)
 })
@@ -47,10 +47,10 @@ test('ending an offer a second time does not end a later offer', async () => {
 test('a new lease of a process does not extend an attempt that was lost with the old lease', async () => {
   const leaseMs = 15_000
   const effects = new Effects()
-  const worker = workerOf(effects)
-  let seen = {} as EffectAttempt
+  const worker = createWorker(effects)
+  let captured = {} as EffectAttempt
   const handler = (_: unknown, attempt: EffectAttempt): Promise<never> => {
-    seen = attempt
+    captured = attempt
     return new Promise(() => {})
   }
 
@@ -66,20 +66,21 @@ test('a new lease of a process does not extend an attempt that was lost with the
     effects.offer(self as never, offer, nowMs)
     effects.assign(nowMs, () => ++token)
   }
+
   effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   assign(0)
   worker.update()
   await Promise.resolve()
-  ok(seen.lease.expiresAtNs() > 0n)
+  ok(captured.lease.expiresAtNs() > 0n)
 
   // The state changes, but the worker is not notified yet.
   effects.endLeases(leaseMs)
   assign(leaseMs)
   is(token, 2)
-  is(seen.lease.expiresAtNs(), 0n)
-  ok(seen.signal.aborted)
+  is(captured.lease.expiresAtNs(), 0n)
+  ok(captured.signal.aborted)
 
-  worker.close(seen.signal.reason)
+  worker.close(captured.signal.reason)
 })
 
 test('a lease is renewed even if the renewal becomes due during a check', () => {
@@ -91,18 +92,19 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   effects.assign(0, () => 1)
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
-  for (let beginMs = 0; beginMs < 200; beginMs++) {
-    let nowMs = beginMs
+
+  for (let startMs = 0; startMs < 200; startMs++) {
+    let nowMs = startMs
     let timers = 0
     let offers = 0
 
-    // The lease of the attempt has a timer of its own, which is set before the worker decides about a
+    // The lease of the attempt has its own timer, which is set before the worker decides about a
     // renewal.
     const setTimer = () => {
       timers++
       return () => timers--
     }
-    const worker = workerOf(effects, {
+    const worker = createWorker(effects, {
       // Each reading of the clock takes 1 ms.
       clusterTimeMs: () => nowMs++,
       clock: { ...systemClock, setTimer },
@@ -111,13 +113,13 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
 
     worker.add(work)
 
-    ok(offers > 0 || timers > 1, `nothing follows a check at ${beginMs} ms`)
+    ok(offers > 0 || timers > 1, `nothing follows a check at ${startMs} ms`)
   }
 })
 
 test('the handler of an effect that is already stopped is not called', async () => {
   const effects = new Effects()
-  const worker = workerOf(effects)
+  const worker = createWorker(effects)
   let calls = 0
   const handler = (): void => void calls++
 
@@ -133,7 +135,7 @@ test('the handler of an effect that is already stopped is not called', async () 
   effects.assign(0, () => 1)
   effects.stop('a')
 
-  // The worker sees the changes of a batch of entries at once.
+  // The worker sees all changes from a batch of entries in a single update.
   worker.update()
   await new Promise(setImmediate)
 

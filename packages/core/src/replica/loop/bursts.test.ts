@@ -60,7 +60,7 @@ const machine = defineMachine({
   },
 })
 
-type Costly = Replica<typeof machine>
+type CostlyReplica = Replica<typeof machine>
 
 async function open(options: Partial<ReplicaOptions<typeof machine>> = {}, opener = openReplica) {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
@@ -80,13 +80,13 @@ async function open(options: Partial<ReplicaOptions<typeof machine>> = {}, opene
 }
 
 const times = <T>(call: () => T): T[] => Array.from({ length: count }, call)
-const burst = (replica: Costly) => Promise.all(times(() => replica.submit.work(25)))
+const burst = (replica: CostlyReplica) => Promise.all(times(() => replica.submit.work(25)))
 
-/** Checks that `act` never blocks the event loop for long. Calls `look` in each turn. */
-async function responsive<T>(act: () => Promise<T>, look = (): void => {}): Promise<T> {
+/** Checks that `act` never blocks the event loop for long. Calls `onTurn` on each turn. */
+async function assertResponsive<T>(act: () => Promise<T>, onTurn = (): void => {}): Promise<T> {
   const startMs = workMs
   let isDone = false
-  const acting = act().finally(() => {
+  const result = act().finally(() => {
     isDone = true
   })
   let longestMs = 0
@@ -94,16 +94,16 @@ async function responsive<T>(act: () => Promise<T>, look = (): void => {}): Prom
   for (let lastMs = startMs; !isDone; lastMs = workMs) {
     await turn()
     longestMs = Math.max(longestMs, workMs - lastMs)
-    look()
+    onTurn()
   }
 
   assert.ok(workMs - startMs >= count * 25, 'the work was done')
   assert.ok(longestMs <= 300, `one turn took ${longestMs} ms`)
 
-  return acting
+  return result
 }
 
-test('onApplied gets the time of its own reducer, and nothing for a copy', async () => {
+test("onApplied reports the duration of the command's reducer, and is not called for a duplicate", async () => {
   await using replica = await open()
   const costsMs: number[] = []
   const submit = (key: string) =>
@@ -119,7 +119,7 @@ test('onApplied gets the time of its own reducer, and nothing for a copy', async
   assert.equal(costsMs, [7, 3, 300])
 })
 
-const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
+const bursts: Record<string, (replica: CostlyReplica) => Promise<unknown>> = {
   'commands in one entry': burst,
   'commands in many entries'(replica) {
     replica.admin.tune({ limits: { batchCommandsMax: 1, proposalsInFlightMax: count } })
@@ -132,29 +132,30 @@ const bursts: Record<string, (replica: Costly) => Promise<unknown>> = {
 }
 
 for (const [name, start] of Object.entries(bursts)) {
-  test(`the event loop turns, and readers see whole entries, during a burst of ${name}`, async () => {
+  test(`the event loop stays responsive, and readers see only whole entries, during a burst of ${name}`, async () => {
     const network = new MemoryNetwork({ nodes: [1, 2] })
     const disk = new MemoryDisk()
     await using replica = await open({ transport: network.node(1), storage: disk.open() })
+
     const seen = new Map<number, unknown>()
-    const look = (): void => {
+    const checkConsistency = (): void => {
       const { state, status } = replica
       const pending = [...replica.admin.timers(), ...replica.admin.effects()].length
-
       const view = [state.done, state.rows.size, pending, replica.admin.inspect(0).digest]
 
       assert.equal(view, seen.get(status.applied) ?? view)
-
       seen.set(status.applied, view)
     }
-    look()
-    const finished = waitUntil(() => replica.state.done === count, 'the end of the burst')
-    await responsive(() => Promise.all([start(replica), finished]), look)
 
-    await using joiner = await responsive(() => open({ transport: network.node(2), role: 'learner' }))
+    checkConsistency()
+    const finished = waitUntil(() => replica.state.done === count, 'the end of the burst')
+    await assertResponsive(() => Promise.all([start(replica), finished]), checkConsistency)
+
+    await using joiner = await assertResponsive(() => open({ transport: network.node(2), role: 'learner' }))
     assert.is(joiner.state.done, count)
+
     await replica.close()
-    await using restarted = await responsive(() => open({ storage: disk.open() }))
+    await using restarted = await assertResponsive(() => open({ storage: disk.open() }))
     assert.is(restarted.state.done, count)
   })
 }
@@ -164,11 +165,11 @@ test("… which fails with the seeded fault 'no-pauses'", async () => {
     {},
     (await importFaulty('no-pauses', 'replica/open/open-replica.ts')).openReplica,
   )
-  await assertNoticed('no-pauses', () => responsive(() => burst(replica)))
+  await assertNoticed('no-pauses', () => assertResponsive(() => burst(replica)))
 })
 
 /** Starts a burst, and returns in its first pause. */
-async function pause(replica: Costly): Promise<{ readonly results: Promise<number[]> }> {
+async function pause(replica: CostlyReplica): Promise<{ readonly results: Promise<number[]> }> {
   const startMs = workMs
   const results = burst(replica)
   while (workMs === startMs) await turn()
@@ -189,9 +190,9 @@ test('a linearizable read waits for the paused entry, and the history has each c
 
 test('a pause does not index or hash the pending timers and effects again', async () => {
   await using replica = await open()
-
   await burst(replica)
   replica.admin.inspect(0)
+
   const spies = [mock.method(HashedMap.prototype, 'put'), mock.method(EntryHash.prototype, 'add')]
   const { results } = await pause(replica)
   replica.admin.inspect(0)
@@ -206,8 +207,8 @@ test('a command that is withdrawn during a pause is never applied', async () => 
   await using replica = await open()
   const { results } = await pause(replica)
   const controller = new AbortController()
-  const patient = replica.with({ signal: controller.signal })
-  const withdrawn = times(() => failureOf(patient.submit.work(0)))
+  const abortable = replica.with({ signal: controller.signal })
+  const withdrawn = times(() => failureOf(abortable.submit.work(0)))
 
   await turn()
   await turn()
@@ -234,14 +235,14 @@ test('a group loses nothing if its network splits and heals during a burst', asy
   const voters = [1, 2, 3]
   const network = new MemoryNetwork({ nodes: voters })
   const replicas = await Promise.all(voters.map((id) => open({ transport: network.node(id), voters })))
-  const { results } = await pause(replicas[0] as Costly)
+  const { results } = await pause(replicas[0] as CostlyReplica)
 
   network.partition([[1], [2, 3]])
-  const more = replicas.map(burst)
-  await more[1]
+  const laterResults = replicas.map(burst)
+  await laterResults[1]
   network.heal()
 
-  assert.is(new Set((await Promise.all([results, ...more])).flat()).size, 4 * count)
+  assert.is(new Set((await Promise.all([results, ...laterResults])).flat()).size, 4 * count)
   for (const replica of replicas) assert.is(await replica.read(({ done }) => done), 4 * count)
   assert.ok(replicas.every(({ status }) => status.divergences === 0))
 
@@ -251,10 +252,10 @@ test('a group loses nothing if its network splits and heals during a burst', asy
 test('each slow function is reported once by its name, and a burst of fast ones is not', async () => {
   await using replica = await open()
   const reported: unknown[] = []
-
-  replica.on('warning', (each) => {
-    if (each.notice === 'slow-function') reported.push([each.phase, each.name, each.durationMs])
+  replica.on('warning', (warning) => {
+    if (warning.notice === 'slow-function') reported.push([warning.phase, warning.name, warning.durationMs])
   })
+
   const { submit } = replica
   await burst(replica)
   await Promise.allSettled([submit.work(41_000), submit.reject(2000), submit.stopEffects(3000)])

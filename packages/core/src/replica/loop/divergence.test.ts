@@ -18,8 +18,8 @@ const test = suite('divergence')
 const clock = new TurnClock()
 
 /**
- * A counter with a bug: its commands also add `skew`, which can differ between the replicas. The bug ends
- * after `times` commands.
+ * A counter with a bug: its commands also add `skew`, which can differ between the replicas. The bug
+ * disappears after `times` commands.
  */
 function skewedCounter() {
   const outside = { skew: 0, times: Number.POSITIVE_INFINITY }
@@ -74,7 +74,7 @@ async function open(network: MemoryNetwork, nodeid: number, voters = [1, 2, 3]):
   return { replica, outside, disk, published }
 }
 
-function onThree(play: (nodes: Three, network: MemoryNetwork) => Promise<void>) {
+function onThree(run: (nodes: Three, network: MemoryNetwork) => Promise<void>) {
   return async (): Promise<void> => {
     const network = new MemoryNetwork({ nodes: [1, 2, 3] })
     const nodes = (await Promise.all([1, 2, 3].map((nodeid) => open(network, nodeid)))) as unknown as Three
@@ -82,7 +82,7 @@ function onThree(play: (nodes: Three, network: MemoryNetwork) => Promise<void>) 
     try {
       await Promise.all(nodes.map(({ replica }) => replica.ready()))
       for (const { published } of nodes) published.length = 0
-      await play(nodes, network)
+      await run(nodes, network)
     } finally {
       await Promise.all(nodes.map(({ replica }) => replica.close()))
     }
@@ -91,7 +91,7 @@ function onThree(play: (nodes: Three, network: MemoryNetwork) => Promise<void>) 
 
 /** Submits one command that `node` applies wrongly. */
 async function skewOnce(node: Node, nodes: Three): Promise<void> {
-  // If the node starts over at once, it applies the command again. That result must be right, so `times`
+  // If the node starts over immediately, it applies the command again. That result must be right, so `times`
   // is 1.
   Object.assign(node.outside, { skew: 1, times: 1 })
   await nodes[0].replica.submit.add(10)
@@ -99,26 +99,26 @@ async function skewOnce(node: Node, nodes: Three): Promise<void> {
 }
 
 /** Starts another epoch, because replicas compare digests at its first entry. */
-const beginEpoch = (network: MemoryNetwork): void => network.reform([1, 2, 3])
+const startEpoch = (network: MemoryNetwork): void => network.reform([1, 2, 3])
 
-const isBack = ({ published }: Node): boolean =>
+const hasRecovered = ({ published }: Node): boolean =>
   published.includes('diverged') && published.at(-1) === 'current'
 
-for (const place of [0, 1, 2] as const) {
+for (const nodeIndex of [0, 1, 2] as const) {
   test(
-    `if node ${place + 1} has a wrong state, it starts over with the state of the others, and takes part again`,
+    `if node ${nodeIndex + 1} diverges, it starts over from the other nodes' state and rejoins`,
     onThree(async (nodes, network) => {
-      const node = nodes[place]
+      const node = nodes[nodeIndex]
       const { replica, published, disk } = node
       const diverged = replica.once('diverged')
 
       await skewOnce(node, nodes)
-      beginEpoch(network)
+      startEpoch(network)
       const { after, index } = await diverged
       assert.ok(after < index)
       assert.throws(() => replica.state, /given up its state/)
 
-      await waitUntil(() => isBack(node), 'the replica is up to date again')
+      await waitUntil(() => hasRecovered(node), 'the replica is up to date again')
       assert.is(replica.state.value, 10)
 
       const values = [...replica.history.entries()].map(({ state }) => state.value)
@@ -127,7 +127,7 @@ for (const place of [0, 1, 2] as const) {
       assert.equal(published.filter((name) => name === 'diverged').length, 1)
       assert.is(disk.archives.length, 1)
 
-      const [other] = nodes.filter((each) => each !== node) as [Node]
+      const [other] = nodes.filter((candidate) => candidate !== node) as [Node]
       await other.replica.close()
       await waitUntil(() => replica.status.members.length === 2, 'two members are left')
       assert.is(await replica.submit.add(1), 11)
@@ -136,19 +136,20 @@ for (const place of [0, 1, 2] as const) {
 }
 
 test(
-  'tuned bounds are kept when the replica starts over',
+  'tuned limits are kept when the replica starts over',
   onThree(async (nodes, network) => {
     const [node] = nodes
     const { replica } = node
 
     replica.admin.tune({ limits: { batchCommandsMax: 512 } })
     await skewOnce(node, nodes)
-    beginEpoch(network)
-    await waitUntil(() => isBack(node), 'the replica is up to date again')
+    startEpoch(network)
+    await waitUntil(() => hasRecovered(node), 'the replica is up to date again')
+
     const before = replica.status.applied
     await Promise.all(Array.from({ length: 10 }, () => replica.submit.add(1)))
 
-    // With the bounds given at opening, each command would be an entry of its own. Ticks may add entries.
+    // With the original limits, each command would get its own entry. Ticks may add entries.
     assert.ok(replica.status.applied - before < 10)
   }),
 )
@@ -173,28 +174,29 @@ function openWithSkewedThird(network: MemoryNetwork): Promise<Skewed[]> {
 
 test('a replica that starts over causes a process warning, if nobody listens for the event', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
-  const opened = await openWithSkewedThird(network)
+  const replicas = await openWithSkewedThird(network)
 
-  await Promise.all(opened.map((replica) => replica.ready()))
+  await Promise.all(replicas.map((replica) => replica.ready()))
   const warned = once(process, 'warning')
-  await opened[0]?.submit.add(10)
-  beginEpoch(network)
+  await replicas[0]?.submit.add(10)
+  startEpoch(network)
   const [warning] = await warned
 
   assert.is(warning.code, 'QUORATE_DIVERGED')
 
-  await Promise.all(opened.map((replica) => replica.close()))
+  await Promise.all(replicas.map((replica) => replica.close()))
 })
 
 test('a replica whose machine always computes a wrong state starts over twice, and then stops', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
-  const opened = await openWithSkewedThird(network)
-  const [first, , third] = opened as [Replica, Replica, Replica]
+  const replicas = await openWithSkewedThird(network)
+  const [first, , third] = replicas as [Replica, Replica, Replica]
   const published: string[] = []
 
   for (const name of ['diverged', 'stopped'] as const) third.on(name, () => published.push(name))
-  await Promise.all(opened.map((replica) => replica.ready()))
-  await opened[0]?.submit.add(10)
+  await Promise.all(replicas.map((replica) => replica.ready()))
+  await replicas[0]?.submit.add(10)
+
   network.partition([[1, 2], [3]])
   await waitUntil(() => first.status.members.length === 2, 'two members are left')
   network.heal()
@@ -202,31 +204,32 @@ test('a replica whose machine always computes a wrong state starts over twice, a
 
   assert.equal(published, ['diverged', 'diverged', 'diverged', 'stopped'])
 
-  await Promise.all(opened.map((replica) => replica.close()))
+  await Promise.all(replicas.map((replica) => replica.close()))
 })
 
 test(
   'a replica that starts over hides its wrong state, and repeats neither changes nor events',
   onThree(async (nodes, network) => {
     const node = nodes[2]
-    const heard: unknown[] = []
+    const changes: unknown[] = []
     const events = node.replica.events()
 
     await skewOnce(node, nodes)
     node.replica.subscribe(
       (state) => state.value,
-      (value, before) => heard.push([before, value]),
+      (value, before) => changes.push([before, value]),
     )
-    let shown: unknown
+    let hadState: unknown
     node.replica.on('diverged', () => {
-      shown = node.replica.hasState
+      hadState = node.replica.hasState
     })
-    beginEpoch(network)
-    await waitUntil(() => isBack(node), 'the replica is up to date again')
+
+    startEpoch(network)
+    await waitUntil(() => hasRecovered(node), 'the replica is up to date again')
     await nodes[0].replica.submit.add(5)
     assert.is(await node.replica.read((state) => state.value), 15)
-    assert.is(shown, false)
-    assert.equal(heard.at(0), [11, 10])
+    assert.is(hadState, false)
+    assert.equal(changes.at(0), [11, 10])
 
     await node.replica.close()
     const emitted: unknown[] = []
@@ -246,6 +249,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
     network.partition([[1], [2, 3, 4, 5]])
     for (let i = 0; i < 50; i++) await second.replica.submit.add(1)
     await last.replica.read(() => {})
+
     const values: number[] = []
     last.replica.subscribe(
       (state) => state.value,
@@ -263,11 +267,12 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
     Object.assign(last.outside, { skew: 1, times: 1 })
     await second.replica.submit.add(1)
 
-    // On a slow host, another epoch may begin by itself. Then node 5 has already diverged.
+    // On a slow host, another epoch may start spontaneously, in which case node 5 has already diverged.
     const hasDiverged = (): boolean => last.replica.status.divergences > 0
     await waitUntil(() => last.replica.state.value === 52 || hasDiverged(), 'node 5 has a wrong state')
     if (!hasDiverged()) network.reform([2, 3, 4, 5])
     await waitUntil(() => survivor.replica.status.members.length === 2, 'node 5 has started over')
+
     survivor.replica.admin.force({ missing: [2, 3, 4], voters: [1] })
     await Promise.all([survivor, last].map(({ replica }) => replica.ready()))
     assert.is(await survivor.replica.submit.add(7), 7)
@@ -283,7 +288,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
   }
 })
 
-/** Reads until the replica diverges. Returns the answer of the read that was open at that time. */
+/** Reads until the replica diverges. Returns the result of the read that was pending at that time. */
 async function readUntilDiverged(replica: Skewed): Promise<number> {
   for (;;) {
     const value = await replica.read((state) => state.value)
@@ -292,18 +297,19 @@ async function readUntilDiverged(replica: Skewed): Promise<number> {
 }
 
 test(
-  'if a replica diverges, commands in flight have an unknown outcome, and other calls are answered later',
+  'if a replica diverges, commands in flight have an unknown outcome, and other calls complete later',
   onThree(async (nodes, network) => {
     const { replica } = nodes[2]
 
     await skewOnce(nodes[2], nodes)
     const reads = readUntilDiverged(replica)
-    beginEpoch(network)
+    startEpoch(network)
     const outcomes: string[] = []
-    const commands = Array.from({ length: 100 }, async (_, place) => {
-      outcomes[place] = await failureOf(replica.submit.add(1000))
+    const commands = Array.from({ length: 100 }, async (_, index) => {
+      outcomes[index] = await failureOf(replica.submit.add(1000))
     })
     await Promise.all(commands)
+
     const unknown = outcomes.filter((outcome) => outcome === 'Diverged unknown').length
     const applied = outcomes.filter((outcome) => outcome === 'fulfilled').length
     assert.is(unknown + applied, 100)
@@ -325,7 +331,7 @@ test(
 
     for (let round = 1; round <= 3; round++) {
       await skewOnce(nodes[1], nodes)
-      beginEpoch(network)
+      startEpoch(network)
       await waitUntil(() => replica.status.divergences === round, `divergence ${round}`)
       if (round < 3) await waitUntil(() => published.at(-1) === 'current', 'the replica is back')
     }

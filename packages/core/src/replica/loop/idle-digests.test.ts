@@ -18,7 +18,7 @@ const account = (sign: number) =>
     reducers: { book: (state, amount: number) => (state.balance += sign * amount) },
   })
 
-async function writeOnce(open = openReplica): Promise<void> {
+async function assertDivergenceDetected(open = openReplica): Promise<void> {
   const voters = [1, 2, 3]
   const network = new MemoryNetwork({ nodes: voters })
   const clock = new IdleClock()
@@ -33,24 +33,26 @@ async function writeOnce(open = openReplica): Promise<void> {
   await using first = await start(1, 1)
   await using _second = await start(2, 1)
   await using changed = await start(3, -1)
-  const found: number[] = []
 
-  changed.on('warning', (warning) => warning.notice === 'diverged' && found.push(warning.index))
+  const divergedIndexes: number[] = []
+  changed.on('warning', (warning) => warning.notice === 'diverged' && divergedIndexes.push(warning.index))
   changed.on('stopped', () => {})
+
   await pass(3000)
   assert.is(await changed.submit.book(30), 70)
 
   const { applied } = changed.status
   await pass(3000)
-  assert.is(found[0], applied)
+  assert.is(divergedIndexes[0], applied)
   assert.equal([first.state.balance, first.status.divergences], [130, 0])
 }
 
-test('a wrong last write is found within three seconds, at its own index', () => writeOnce())
+test('a divergence in the last write is detected within three seconds, at the index of that write', () =>
+  assertDivergenceDetected())
 
 test("… which fails with the seeded fault 'idle-without-digest'", async () => {
   const faulty = await importFaulty('idle-without-digest', 'replica/open/open-replica.ts')
-  await assertNoticed('idle-without-digest', () => writeOnce(faulty.openReplica))
+  await assertNoticed('idle-without-digest', () => assertDivergenceDetected(faulty.openReplica))
 })
 
 test.run()

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { Inbox } from './inbox.ts'
 
 /** Returns the inbox of a loop that needs three more slices. */
-function paused() {
+function createPausedInbox() {
   const handled: string[] = []
   let slices = 3
   const resume = (): void => {
@@ -21,7 +21,7 @@ function paused() {
 }
 
 test('events keep their order, and the loop is muted until it learns of a lost connection', async () => {
-  const { inbox, handled } = paused()
+  const { inbox, handled } = createPausedInbox()
 
   inbox.receive({ type: 'drain' })
   inbox.receive({ type: 'down', error: new Error('killed') })
@@ -32,8 +32,8 @@ test('events keep their order, and the loop is muted until it learns of a lost c
   assert.equal(handled, ['drain, muted', 'down', 'fenced'])
 })
 
-test('a full inbox makes the loop work immediately', () => {
-  const { inbox, handled } = paused()
+test('a full inbox resumes the loop immediately', () => {
+  const { inbox, handled } = createPausedInbox()
   const message = { type: 'message', from: { nodeid: 1, pid: 1 }, bytes: new Uint8Array(60_000) } as const
 
   inbox.receive(message)

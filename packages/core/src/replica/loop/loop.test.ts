@@ -29,17 +29,17 @@ const seeds = isSample ? 1 : allSeeds
 const commandsPerRun = 100
 
 /** Voters on nodes 1 to 3. Other members may join on any of the nodes 1 to 4. */
-class Stage {
+class Harness {
   readonly network = new MemoryNetwork({ nodes: [1, 2, 3, 4], schedule: 'manual' })
   readonly replicas: CounterReplica[] = []
   archived = 0
   readonly #clock = new IdleClock()
 
-  static async begin(): Promise<Stage> {
-    const stage = new Stage()
-    await stage.until(Promise.all([1, 2, 3].map((nodeid) => stage.open(stage.network.node(nodeid)))))
-    await stage.until(Promise.all(stage.replicas.map((replica) => replica.ready())))
-    return stage
+  static async start(): Promise<Harness> {
+    const harness = new Harness()
+    await harness.until(Promise.all([1, 2, 3].map((nodeid) => harness.open(harness.network.node(nodeid)))))
+    await harness.until(Promise.all(harness.replicas.map((replica) => replica.ready())))
+    return harness
   }
 
   async open(transport: Transport): Promise<CounterReplica> {
@@ -48,18 +48,19 @@ class Stage {
     replica.on('warning', ({ notice }) => {
       if (notice === 'archived') this.archived += 1
     })
+
     this.replicas.push(replica)
     return replica
   }
 
-  /** Processes all events until `work` ends. */
+  /** Processes all events until `work` settles. */
   async until<T>(work: Promise<T>): Promise<T> {
     const endMs = this.#clock.monotonicMs() + 600_000
     let isDone = false
-    const end = (): void => {
+    const markDone = (): void => {
       isDone = true
     }
-    work.then(end, end)
+    work.then(markDone, markDone)
 
     while (!isDone) {
       this.network.drain()
@@ -92,18 +93,18 @@ class Stage {
 /** Sends changed copies of the replicas' messages, with valid checksums. */
 class Mutator {
   readonly #choose: ReturnType<typeof choiceFrom>
-  readonly #heard: Uint8Array[] = []
+  readonly #received: Uint8Array[] = []
   #channel: Channel | undefined
 
   constructor(seed: number) {
     this.#choose = choiceFrom(seed)
   }
 
-  async join(stage: Stage, nodeid: number): Promise<void> {
+  async join(harness: Harness, nodeid: number): Promise<void> {
     const listener = (event: TransportEvent): void => {
-      if (event.type === 'message' && stage.isReplica(event.from)) this.#heard.push(event.bytes)
+      if (event.type === 'message' && harness.isReplica(event.from)) this.#received.push(event.bytes)
     }
-    this.#channel = await stage.until(stage.network.node(nodeid).join('test', listener))
+    this.#channel = await harness.until(harness.network.node(nodeid).join('test', listener))
   }
 
   /**
@@ -111,50 +112,50 @@ class Mutator {
    */
   send(speaksForItself: boolean): void {
     const choose = this.#choose
-    const heard = this.#heard
+    const received = this.#received
     const channel = this.#channel as Channel
-    const original = Uint8Array.from(oneOf(choose, choose(2) === 0 ? heard.slice(-20) : heard))
+
+    const original = Uint8Array.from(oneOf(choose, choose(2) === 0 ? received.slice(-20) : received))
     const self = { ...channel.self, incarnation: 4711 as Incarnation }
     const message = speaksForItself ? inTheNameOf(original, self) : original
     const bytes =
-      choose(4) > 0 ? changeField(message, choose) : oneOf(choose, byteMutations)(message, choose, heard)
+      choose(4) > 0 ? changeField(message, choose) : oneOf(choose, byteMutations)(message, choose, received)
     channel.send(bytes.length < 8 ? bytes : repairChecksum(bytes))
   }
 }
 
-async function play(seed: number, nodeid: number, speaksForItself: boolean): Promise<void> {
-  const stage = await Stage.begin()
+async function runSeed(seed: number, nodeid: number, speaksForItself: boolean): Promise<void> {
+  const harness = await Harness.start()
   const mutator = new Mutator(seed)
-  await mutator.join(stage, nodeid)
-  await stage.until(stage.replicas[0]?.submit.add(0) as Promise<number>)
+  await mutator.join(harness, nodeid)
+  await harness.until(harness.replicas[0]?.submit.add(0) as Promise<number>)
 
   for (let count = 1; count <= commandsPerRun; count++) {
     // A new ring starts a round. The mutator then also sends changed copies of the round's messages, such as
     // PREPARE.
-    if (count % 10 === 0) stage.network.reform([1, 2, 3, 4])
-    const replica = stage.replicas[count % 3] as CounterReplica
+    if (count % 10 === 0) harness.network.reform([1, 2, 3, 4])
+    const replica = harness.replicas[count % 3] as CounterReplica
     const added = replica.submit.add(1)
     for (let sent = 0; sent < 5; sent++) {
       mutator.send(speaksForItself)
-      stage.network.step()
+      harness.network.step()
     }
 
-    assert.is(await stage.until(added), count)
-
-    stage.checkHealth()
+    assert.is(await harness.until(added), count)
+    harness.checkHealth()
   }
 
-  await stage.close()
+  await harness.close()
 }
 
 for (const nodeid of [1, 4]) {
   for (const speaksForItself of [false, true]) {
-    const who = speaksForItself ? 'in its own name' : 'in the name of replicas'
+    const identity = speaksForItself ? 'in its own name' : 'in the name of replicas'
 
-    test(`the group confirms commands although a process on node ${nodeid} sends false messages ${who}`, async () => {
+    test(`the group confirms commands although a process on node ${nodeid} sends forged messages ${identity}`, async () => {
       for (let seed = 1; seed <= seeds; seed++) {
         try {
-          await play(seed, nodeid, speaksForItself)
+          await runSeed(seed, nodeid, speaksForItself)
         } catch (cause) {
           throw new Error(`Seed ${seed}: ${(cause as Error).message}`, { cause })
         }
@@ -163,16 +164,18 @@ for (const nodeid of [1, 4]) {
   }
 }
 
-/** Replaces the commands in a replica's messages by three bytes. */
+/** Replaces the commands in a replica's messages with three bytes. */
 function withoutCommands(transport: Transport): Transport {
   const damaged = (bytes: Uint8Array): Uint8Array => {
     const decoded = decodeMessage(bytes)
     if (!decoded.ok || decoded.message.type !== 'propose') return bytes
     const { message } = decoded
     if (message.body.type !== 'commands') return bytes
+
     const body = { ...message.body, commands: Uint8Array.of(1, 2, 3) }
     return encodeMessage(decoded, { ...message, body, payload: encodeBody(body) })
   }
+
   return {
     ...transport,
     async join(group, listener) {
@@ -185,33 +188,33 @@ function withoutCommands(transport: Transport): Transport {
 }
 
 test('a message whose commands cannot be read is dropped by every replica', async () => {
-  const stage = await Stage.begin()
-  const learner = await stage.until(stage.open(withoutCommands(stage.network.node(4))))
+  const harness = await Harness.start()
+  const learner = await harness.until(harness.open(withoutCommands(harness.network.node(4))))
 
-  await stage.until(learner.ready())
+  await harness.until(learner.ready())
   const lost = learner.submit.add(100).catch((error) => error.code)
-  assert.is(await stage.until(stage.replicas[0]?.submit.add(1) as Promise<number>), 1)
+  assert.is(await harness.until(harness.replicas[0]?.submit.add(1) as Promise<number>), 1)
 
-  stage.checkHealth()
+  harness.checkHealth()
   assert.equal(
-    stage.replicas.map(({ status }) => status.unreadable.damaged),
+    harness.replicas.map(({ status }) => status.unreadable.damaged),
     [1, 1, 1, 1],
   )
 
-  await stage.close()
+  await harness.close()
   assert.is(await lost, 'Closed')
 })
 
 // Messages that wait because the transport accepts none (R4.7).
 
 /** Returns an outbox on a transport that accepts `room` messages of one byte. */
-function makeOutbox(room: number): { outbox: Outbox; taken: number[]; makeRoom(count: number): void } {
-  const taken: number[] = []
+function makeOutbox(room: number): { outbox: Outbox; sent: number[]; makeRoom(count: number): void } {
+  const sent: number[] = []
   let left = room
   const outbox = new Outbox(([byte]) => {
     if (left === 0) return false
     left -= 1
-    taken.push(byte as number)
+    sent.push(byte as number)
     return true
   })
 
@@ -219,22 +222,23 @@ function makeOutbox(room: number): { outbox: Outbox; taken: number[]; makeRoom(c
     left += count
     outbox.flush()
   }
-  return { outbox, taken, makeRoom }
+
+  return { outbox, sent, makeRoom }
 }
 
-test('messages that the transport refused are sent before later ones', () => {
-  const { outbox, taken, makeRoom } = makeOutbox(1)
+test('messages that the transport rejected are sent before later ones', () => {
+  const { outbox, sent, makeRoom } = makeOutbox(1)
 
   for (const byte of [1, 2, 3]) outbox.send('propose', Uint8Array.of(byte))
   makeRoom(1)
   outbox.send('propose', Uint8Array.of(4))
   makeRoom(9)
 
-  assert.equal(taken, [1, 2, 3, 4])
+  assert.equal(sent, [1, 2, 3, 4])
 })
 
 test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEEN and FETCH', () => {
-  const { outbox, taken, makeRoom } = makeOutbox(0)
+  const { outbox, sent, makeRoom } = makeOutbox(0)
 
   outbox.send('propose', Uint8Array.of(1))
 
@@ -247,29 +251,29 @@ test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEE
   makeRoom(9)
 
   const last = 9999 % 256
-  assert.equal(taken, [1, ...Array.from({ length: 7 }, () => last)])
+  assert.equal(sent, [1, ...Array.from({ length: 7 }, () => last)])
 })
 
 test('the outbox keeps every PROPOSE and CHUNK', () => {
-  const { outbox, taken, makeRoom } = makeOutbox(0)
+  const { outbox, sent, makeRoom } = makeOutbox(0)
 
   for (const type of ['propose', 'propose', 'snapshot', 'snapshot', 'entries', 'entries'] as const) {
-    outbox.send(type, Uint8Array.of(taken.length))
+    outbox.send(type, Uint8Array.of(sent.length))
   }
 
   makeRoom(9)
 
-  assert.is(taken.length, 6)
+  assert.is(sent.length, 6)
 })
 
 test('the outbox drops the messages of a membership that has ended', () => {
-  const { outbox, taken, makeRoom } = makeOutbox(0)
+  const { outbox, sent, makeRoom } = makeOutbox(0)
 
   outbox.send('propose', Uint8Array.of(1))
   outbox.clear()
   makeRoom(9)
 
-  assert.equal(taken, [])
+  assert.equal(sent, [])
 })
 
 test.run()

@@ -28,50 +28,51 @@ async function open(cluster: Cluster, disk: MemoryDisk, bounds: Bounds): Promise
   return replica
 }
 
-/** Adds 1 several times. Each command becomes an entry of its own. */
+/** Adds 1 several times. Each command becomes a separate entry. */
 async function add(replica: CounterReplica, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await replica.submit.add(1)
 }
 
-async function content(disk: MemoryDisk): Promise<Stored> {
+async function loadDisk(disk: MemoryDisk): Promise<Stored> {
   const storage = disk.open()
   const stored = await storage.load()
   await storage.close()
   return stored as Stored
 }
 
-const bytesOf = ({ entries }: Stored): number => entries.reduce((sum, { payload }) => sum + payload.length, 0)
+const logBytes = ({ entries }: Stored): number =>
+  entries.reduce((sum, { payload }) => sum + payload.length, 0)
 
-const small = { limits: { logBytesMax: 2000, retainedEntriesMax: 10 } }
+const smallLog = { limits: { logBytesMax: 2000, retainedEntriesMax: 10 } }
 
 test(
   'the stored log stays within its limit, and a restart restores the state',
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
-    const replica = await open(cluster, disk, small)
+    const replica = await open(cluster, disk, smallLog)
 
     await add(replica, 300)
     await replica.close()
-    const stored = await content(disk)
+    const stored = await loadDisk(disk)
     assert.ok((stored.snapshot?.index ?? 0) > 200, `the snapshot is at ${stored.snapshot?.index}`)
     assert.ok(stored.start.index <= (stored.snapshot?.index ?? 0))
     assert.ok(stored.record.commit >= (stored.snapshot?.index ?? 0))
-    assert.ok(bytesOf(stored) < 4000, `${bytesOf(stored)} bytes of log`)
+    assert.ok(logBytes(stored) < 4000, `${logBytes(stored)} bytes of log`)
 
-    const again = await open(cluster, disk, small)
-    assert.is(await again.submit.add(1), 301)
+    const reopened = await open(cluster, disk, smallLog)
+    assert.is(await reopened.submit.add(1), 301)
   }),
 )
 
-/** Loads copies of the entries, and notes them in `lent`, to see whether the replica frees them. */
-function lending(storage: Storage, lent: WeakRef<Uint8Array>[]): Storage {
+/** Loads copies of the entries, and tracks them in `payloadRefs`, to see whether the replica frees them. */
+function trackingPayloads(storage: Storage, payloadRefs: WeakRef<Uint8Array>[]): Storage {
   return {
     write: (write, done) => storage.write(write, done),
     close: () => storage.close(),
     async load() {
       const stored = (await storage.load()) as Stored
       const entries = stored.entries.map((entry) => ({ ...entry, payload: entry.payload.slice() }))
-      for (const { payload } of entries) lent.push(new WeakRef(payload))
+      for (const { payload } of entries) payloadRefs.push(new WeakRef(payload))
       return { ...stored, entries }
     },
   }
@@ -82,16 +83,19 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const before = await open(cluster, disk, {})
-
     await add(before, 20)
     await before.close()
-    const lent: WeakRef<Uint8Array>[] = []
-    const replica = await cluster.open(1, { storage: lending(disk.open(), lent), ...small })
+
+    const payloadRefs: WeakRef<Uint8Array>[] = []
+    const replica = await cluster.open(1, {
+      storage: trackingPayloads(disk.open(), payloadRefs),
+      ...smallLog,
+    })
     await add(replica, 30)
     collectGarbage()
 
-    assert.ok(lent.length >= 20)
-    assert.is(lent.filter((payload) => payload.deref() !== undefined).length, 0)
+    assert.ok(payloadRefs.length >= 20)
+    assert.is(payloadRefs.filter((payload) => payload.deref() !== undefined).length, 0)
   }),
 )
 
@@ -103,7 +107,7 @@ test(
 
     await add(replica, 300)
     await replica.close()
-    const { start, snapshot, entries } = await content(disk)
+    const { start, snapshot, entries } = await loadDisk(disk)
 
     assert.ok((snapshot?.index ?? 0) - start.index > 100, `from ${start.index}, snapshot ${snapshot?.index}`)
     assert.ok(entries.length >= 250)
@@ -125,7 +129,7 @@ test(
       await replica.close().catch(() => {})
     }
 
-    const replica = await open(cluster, disk, small)
+    const replica = await open(cluster, disk, smallLog)
 
     assert.is(replica.state.value, value)
   }),
@@ -136,6 +140,7 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { timeouts: { snapshotMs: 20 } })
+
     const snapshots = new Set<number | undefined>()
     while (snapshots.size < 3) {
       await replica.submit.add(1)
@@ -162,7 +167,7 @@ test(
     const waiting: (() => void)[] = []
     const replica = await cluster.open(1, {
       storage: delayingSnapshots(new MemoryDisk().open(), waiting),
-      ...small,
+      ...smallLog,
     })
     const adding = add(replica, 100)
 
@@ -178,7 +183,7 @@ test(
 )
 
 test(
-  'status tells which of the applied entries are on disk',
+  'status reports which of the applied entries are on disk',
   onCluster(async (cluster) => {
     const waiting: (() => void)[] = []
     let isSlow = false
@@ -196,6 +201,7 @@ test(
     ]
     await add(other, 10)
     await waitUntil(() => replica.status.stored?.last === replica.status.applied, 'all is on disk')
+
     isSlow = true
     const { applied, appliedCommands } = replica.status
     await add(other, 10)
@@ -214,12 +220,12 @@ test(
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { limits: { logBytesMax: 100 } })
-
     await Promise.all(Array.from({ length: 2000 }, (_, n) => replica.submit.register(`name ${n}`)))
     await waitUntil(
       () => replica.status.stored?.snapshot === replica.status.applied,
       'a snapshot of all names',
     )
+
     const before = replica.status.stored?.snapshot
     await add(replica, 20)
 
@@ -255,7 +261,7 @@ test('a state that cannot be encoded stops the replica with an error that names 
   )
 })
 
-// Node 1 can send larger messages than nodes 2 and 3. So it can commit a command that they cannot send to a
+// Node 1 can send larger messages than nodes 2 and 3, so it can commit a command that they cannot send to a
 // joiner.
 
 const messageBytesMax = 10_000
@@ -300,9 +306,11 @@ test(
 
       const [first, second] = (await Promise.all(opened)) as [CounterReplica, CounterReplica]
       await first.ready()
+
       const name = 'large'.repeat(10_000)
       await first.submit.register(name)
       await waitUntil(() => second.state.names.length === 1, 'node 2 has the name')
+
       cluster.network.partition([[1], [2, 3, 4]])
       const learner = await cluster.open(4, { voters })
       await learner.ready()
@@ -334,6 +342,7 @@ test('a capture does not include commands that are applied later', () =>
   withReplica(async (replica) => {
     await replica.submit.add(5)
     const { applied } = replica.status
+
     const captured = await replica.admin.capture()
     await replica.submit.add(7)
     const { index, state } = await stateAtEnd(counter, captured)
@@ -368,24 +377,24 @@ test('encoding a capture yields to the event loop after each chunk', () =>
 const chunk = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes)
 
 test('chunks are copied into shared buffers', () => {
-  const given = chunk(1, 2, 3)
-  const kept = new ChunkBuffers().keep(given)
+  const source = chunk(1, 2, 3)
+  const kept = new ChunkBuffers().keep(source)
 
-  given.fill(0)
+  source.fill(0)
 
   equal(kept, chunk(1, 2, 3))
   is(kept.buffer instanceof SharedArrayBuffer, true)
 })
 
-for (const [what, end] of [
+for (const [fate, dispose] of [
   ['is replaced', () => undefined],
   ['was released', (memory: ChunkBuffers) => memory.release()],
 ] as const) {
-  test(`the buffers of a snapshot that ${what} are used again, if they are large enough`, () => {
+  test(`the buffers of a snapshot that ${fate} are reused if they are large enough`, () => {
     const memory = new ChunkBuffers()
     const before = [memory.keep(chunk(1, 2, 3)), memory.keep(chunk(4))]
 
-    end(memory)
+    dispose(memory)
     memory.reuse()
 
     const after = [memory.keep(chunk(5, 6)), memory.keep(chunk(7, 8)), memory.keep(chunk(9))]

@@ -1,4 +1,4 @@
-// Replicas of the same name that serve different histories must not do so in silence.
+// Replicas that share a group name but serve different histories must report the conflict.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -41,6 +41,7 @@ async function openGroup(
 
   const replicas = await Promise.all(opening)
   await Promise.all(replicas.map((replica) => replica.ready()))
+
   return {
     network,
     replicas,
@@ -64,7 +65,7 @@ async function assertAllWarn(
 }
 
 for (const start of ['together', 'in turn'] as const) {
-  test(`replicas that each list only themselves as voters warn of each other, if they start ${start}`, async () => {
+  test(`replicas that each list only themselves as voters warn about each other when they start ${start}`, async () => {
     await using group = await openGroup((nodeid) => [nodeid], start)
 
     await assertAllWarn(group, /another group of the same name.*list of voters/)
@@ -74,6 +75,7 @@ for (const start of ['together', 'in turn'] as const) {
 test('replicas that were forced separately warn when they meet', async () => {
   await using group = await openGroup(() => nodes)
   group.network.partition([[1], [2], [3]])
+
   for (const replica of group.replicas) {
     const { nodeid } = replica.status.self
     await waitUntil(() => replica.status.obstacle !== null, 'the partition')

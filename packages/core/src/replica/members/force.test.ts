@@ -1,4 +1,4 @@
-// `replica.admin.force`: the remaining members continue, and members that return with the old log give it up.
+// `replica.admin.force`: the remaining members continue, and members that return with the old log discard it.
 
 import { channel } from 'node:diagnostics_channel'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -22,17 +22,17 @@ async function splitByForce({ network }: Cluster, [survivor, second, third]: Thr
   await survivor.ready()
 }
 
-const isIn = ({ primary, voters }: ReplicaStatus, nodeids: readonly number[]): boolean =>
+const isPrimaryWith = ({ primary, voters }: ReplicaStatus, nodeids: readonly number[]): boolean =>
   primary && voters.nodeids.join() === nodeids.join()
 
 test(
   'the only survivor of three continues alone with a new voter set',
   onCluster(async (cluster) => {
     const [survivor, second, third] = (await cluster.openAll()) as Three
-
     await survivor.submit.add(1)
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
+
     const waiting = survivor.submit.add(10)
     survivor.admin.force({ missing: [2, 3], voters: [1] })
 
@@ -46,9 +46,9 @@ test(
   'without `logOf`, force has no effect unless `missing` lists all missing voters',
   onCluster(async (cluster) => {
     const [survivor, second, third] = (await cluster.openAll()) as Three
-
     await Promise.all([second.close(), third.close()])
     await waitUntil(() => survivor.status.obstacle?.reason === 'no-quorum', 'the survivor waits')
+
     const noQuorum = survivor.once('no-quorum')
     survivor.admin.force({ missing: [2], voters: [1] })
 
@@ -58,7 +58,7 @@ test(
 )
 
 test(
-  'when members return, they archive their old log, and take part as standbys',
+  'returning members archive their old log and rejoin as standbys',
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second, third] = replicas
@@ -69,7 +69,7 @@ test(
     const warnings: string[] = []
     second.on('warning', ({ notice }) => warnings.push(notice))
     cluster.network.heal()
-    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
+    await waitUntil(() => replicas.every(({ status }) => isPrimaryWith(status, [1])), 'all are back')
     assert.equal(warnings, ['archived'])
     assert.equal(
       replicas.map(({ status }) => status.role),
@@ -81,31 +81,31 @@ test(
 )
 
 test(
-  'between its old log and the new one, a member shows no state, and calls no subscriber',
+  'while switching to the new log, a member exposes no state and calls no subscriber',
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second] = replicas
-
     await splitByForce(cluster, replicas)
     for (let count = 0; count < 20; count++) await survivor.submit.add(1)
+
     const seen: unknown[] = []
     second.subscribe(
       ({ value }) => value,
       (value) => seen.push(value),
     )
-    const archived = channel('quorate:warning')
+    const warningChannel = channel('quorate:warning')
 
     // The channel is called synchronously, before the replica can catch up.
-    const look = (message: unknown): void => {
+    const onWarning = (message: unknown): void => {
       if ((message as { nodeid: number }).nodeid !== 2) return
       assert.throws(() => second.state, /given up its state/)
       seen.push(second.hasState)
     }
 
-    archived.subscribe(look)
+    warningChannel.subscribe(onWarning)
     cluster.network.heal()
-    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
-    archived.unsubscribe(look)
+    await waitUntil(() => replicas.every(({ status }) => isPrimaryWith(status, [1])), 'all are back')
+    warningChannel.unsubscribe(onWarning)
 
     assert.equal(seen, [false, 21])
   }),
@@ -122,9 +122,11 @@ test(
     const reading = (async () => {
       for await (const { event } of second.events()) emitted.push(event)
     })()
+
     for (let i = 0; i < 20; i++) await second.submit.register(`given up ${i}`)
     cluster.network.heal()
-    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all are back')
+    await waitUntil(() => replicas.every(({ status }) => isPrimaryWith(status, [1])), 'all are back')
+
     const before = emitted.length
     await survivor.submit.register('kept')
     await waitUntil(() => emitted.length > before, 'the new events are emitted')
@@ -147,18 +149,19 @@ test(
     await splitByForce(cluster, replicas)
     const [survivor, second, third] = replicas
     await Promise.all([second.close(), third.close()])
+
     cluster.network.heal()
-    const back = await cluster.open(2, { storage: disk.open() })
-    await back.ready()
-    assert.is(await back.submit.add(10), 11)
+    const returned = await cluster.open(2, { storage: disk.open() })
+    await returned.ready()
+    assert.is(await returned.submit.add(10), 11)
     assert.is(disk.archives.length, 1)
     assert.equal(disk.archives[0]?.record.voters.nodeids, [1, 2, 3])
 
-    await back.close()
+    await returned.close()
     await survivor.submit.add(1)
-    const again = await cluster.open(2, { storage: disk.open(), voters: [1] })
-    await again.ready()
-    assert.is(again.state.value, 12)
+    const reopened = await cluster.open(2, { storage: disk.open(), voters: [1] })
+    await reopened.ready()
+    assert.is(reopened.state.value, 12)
     assert.is(disk.archives.length, 1)
   }),
 )
@@ -191,7 +194,8 @@ test(
 
     await splitByForce(cluster, replicas)
     second.admin.force({ missing: [1, 3], voters: [2] })
-    await waitUntil(() => isIn(second.status, [2]), 'node 2 is forced')
+    await waitUntil(() => isPrimaryWith(second.status, [2]), 'node 2 is forced')
+
     cluster.network.heal()
     await waitUntil(
       () => replicas.every(({ status }) => status.conflict?.reason === 'siblings'),
@@ -200,7 +204,7 @@ test(
     assert.equal([await first.submit.add(1), await second.submit.add(1)], [2, 102])
 
     first.admin.force({ logOf: 1 })
-    await waitUntil(() => replicas.every(({ status }) => isIn(status, [1])), 'all follow node 1')
+    await waitUntil(() => replicas.every(({ status }) => isPrimaryWith(status, [1])), 'all follow node 1')
     assert.is(await second.submit.add(1), 3)
     for (const { status } of replicas) assert.is(status.conflict, null)
   }),

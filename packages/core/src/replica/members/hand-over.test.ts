@@ -4,7 +4,7 @@ import { equal, is } from 'uvu/assert'
 import { MemoryDisk } from '../../in-process/memory-storage.ts'
 import { type Cluster, type CounterReplica, onCluster } from '../cluster.test-support.ts'
 
-const test = suite('closing with the policy votequorum')
+const test = suite('closing with the votequorum policy')
 
 interface Pair {
   readonly a: CounterReplica
@@ -13,14 +13,14 @@ interface Pair {
   reopen(nodeid: number): Promise<CounterReplica>
 }
 
-function onPair(play: (pair: Pair) => Promise<void>): () => Promise<void> {
+function onPair(run: (pair: Pair) => Promise<void>): () => Promise<void> {
   const disks = [new MemoryDisk(), new MemoryDisk()]
   const options = (nodeid: number) => ({ policy: 'votequorum', storage: disks[nodeid - 1]?.open() }) as const
 
   return onCluster(
     async (cluster) => {
       const [a, b] = (await cluster.openAll(options)) as [CounterReplica, CounterReplica]
-      await play({ a, b, cluster, reopen: (nodeid) => cluster.open(nodeid, options(nodeid)) })
+      await run({ a, b, cluster, reopen: (nodeid) => cluster.open(nodeid, options(nodeid)) })
     },
     [1, 2],
   )
@@ -40,12 +40,13 @@ test(
     equal(await close(b), [])
     is(await a.submit.add(1), 1)
 
-    const again = await reopen(2)
-    await again.ready()
-    equal(again.status.standbys, [])
+    const reopened = await reopen(2)
+    await reopened.ready()
+    equal(reopened.status.standbys, [])
+
     equal(await close(a), [])
-    is(await again.submit.add(1), 2)
-    equal(await close(again), [])
+    is(await reopened.submit.add(1), 2)
+    equal(await close(reopened), [])
   }),
 )
 
@@ -61,6 +62,7 @@ test(
   onPair(async ({ a, b, cluster }) => {
     cluster.network.partition([[1], [2]])
     await waitUntil(() => !a.status.primary && !b.status.primary, 'the partition')
+
     for (const replica of [a, b]) equal(await close(replica), ['hand-over-failed'])
   }),
 )

@@ -1,4 +1,4 @@
-// The events by which a replica reports whether it takes part in its group. The tests control the clock.
+// Tests the events that report whether a replica participates in its group. The tests control the clock.
 
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -39,8 +39,8 @@ function setUp() {
   const clock: Clock = {
     monotonicMs: () => 0,
     wallMs: () => 0,
-    setTimer(_, due) {
-      fire = due
+    setTimer(_, callback) {
+      fire = callback
       return () => {
         fire = null
       }
@@ -60,14 +60,14 @@ function setUp() {
     onPrimary: () => published.push('(ready)'),
   })
 
-  const graceEnds = (): boolean => {
-    const due = fire
+  const expireGracePeriod = (): boolean => {
+    const callback = fire
     fire = null
-    due?.()
-    return due !== null
+    callback?.()
+    return callback !== null
   }
 
-  return { participation, published, current, graceEnds }
+  return { participation, published, current, expireGracePeriod }
 }
 
 test('an obstacle is cleared once the replica catches up', () => {
@@ -91,11 +91,11 @@ test('an obstacle is cleared once the replica adopts an epoch, even if the epoch
 
 test('after a log was archived, `quorum` is not published before the first entry of the next epoch is applied', () => {
   const { participation, published } = setUp()
-
   participation.handleView(view)
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   published.length = 0
+
   participation.handleNotice({ notice: 'archived' })
   participation.handleNotice(adopted)
   assert.is(participation.isPrimary, false)
@@ -105,7 +105,7 @@ test('after a log was archived, `quorum` is not published before the first entry
 })
 
 test('`quorum` is published once the first entry of the epoch is applied', () => {
-  const { participation, published, graceEnds } = setUp()
+  const { participation, published, expireGracePeriod } = setUp()
 
   participation.handleView(view)
   participation.handleNotice(adopted)
@@ -114,7 +114,7 @@ test('`quorum` is published once the first entry of the epoch is applied', () =>
 
   participation.handleApplied(11)
   assert.equal(published, ['view', 'quorum', 'current', '(ready)'])
-  assert.not(graceEnds())
+  assert.not(expireGracePeriod())
 })
 
 test('`quorum` is published immediately if a snapshot contained the first entry of the epoch', () => {
@@ -136,6 +136,7 @@ test('the event `current` names a snapshot only if the replica received one to c
   participation.handleNotice({ notice: 'restored', index: 9 })
   participation.handleNotice(adopted)
   participation.handleApplied(11)
+
   participation.handleNotice(left)
   participation.handleNotice(catchingUp)
   participation.handleNotice(adopted)
@@ -147,11 +148,12 @@ test('the event `current` names a snapshot only if the replica received one to c
 })
 
 test('after noQuorumMs without `primary`, reads fail until the replica is `primary` again', () => {
-  const { participation, published, graceEnds } = setUp()
+  const { participation, published, expireGracePeriod } = setUp()
 
   participation.handleNotice({ notice: 'obstacle', obstacle })
   assert.not(participation.isQuorumLost)
-  assert.ok(graceEnds())
+
+  assert.ok(expireGracePeriod())
   assert.ok(participation.isQuorumLost)
   assert.equal(participation.obstacle, obstacle)
   assert.equal(published, ['no-quorum', '(reads fail)'])
@@ -163,47 +165,47 @@ test('after noQuorumMs without `primary`, reads fail until the replica is `prima
 })
 
 test('a replica that does not know the obstacle still publishes `no-quorum`', () => {
-  const { participation, published, graceEnds } = setUp()
+  const { participation, published, expireGracePeriod } = setUp()
 
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   participation.handleNotice(left)
-  graceEnds()
+  expireGracePeriod()
 
   assert.equal(published.slice(-2), ['no-quorum', '(reads fail)'])
 })
 
 test('reads wait while the replica catches up', () => {
-  const { participation, published, graceEnds } = setUp()
+  const { participation, published, expireGracePeriod } = setUp()
 
   participation.handleNotice(catchingUp)
-  for (let i = 0; i < 5; i++) assert.ok(graceEnds())
+  for (let i = 0; i < 5; i++) assert.ok(expireGracePeriod())
   assert.not(participation.isQuorumLost)
 
   participation.handleView(view)
-  assert.ok(graceEnds())
+  assert.ok(expireGracePeriod())
   assert.ok(participation.isQuorumLost)
   assert.equal(published, ['catching-up', 'view', 'no-quorum', '(reads fail)'])
 })
 
 test('a replica that has caught up loses its quorum if the group still commits nothing', () => {
-  const { participation, published, graceEnds } = setUp()
+  const { participation, published, expireGracePeriod } = setUp()
 
   participation.handleNotice(catchingUp)
   participation.handleNotice(adopted)
 
   assert.is(participation.catchingUp, null)
-  assert.ok(graceEnds())
+  assert.ok(expireGracePeriod())
   assert.equal(published, ['catching-up', 'no-quorum', '(reads fail)'])
 })
 
 test('`current` is not published again if the replica did not have to catch up', () => {
   const { participation, published } = setUp()
-
   participation.handleNotice(adopted)
   participation.handleApplied(11)
   participation.handleNotice(left)
   published.length = 0
+
   participation.handleNotice({ ...adopted, base: 20 })
   participation.handleApplied(21)
 
@@ -235,9 +237,9 @@ async function openAlone() {
 
 test('without a listener for `no-quorum`, a process warning names the missing node', async () => {
   await using alone = await openAlone()
-
   await alone.replica.once('no-quorum')
   await waitUntil(() => 'missing' in (alone.replica.status.obstacle ?? {}))
+
   const warned = once(process, 'warning')
   await alone.warn()
   const [warning] = (await warned) as [Error & { code: string }]
@@ -248,15 +250,15 @@ test('without a listener for `no-quorum`, a process warning names the missing no
 
 test('with a listener for `no-quorum`, there is no process warning', async () => {
   const warnings: Error[] = []
-  const note = (warning: Error) => void warnings.push(warning)
+  const recordWarning = (warning: Error) => void warnings.push(warning)
+  process.on('warning', recordWarning)
 
-  process.on('warning', note)
   await using alone = await openAlone()
   await alone.replica.once('no-quorum')
   alone.replica.on('no-quorum', () => {})
   await alone.warn()
   await sleep(5) // A warning is emitted on the next turn.
-  process.off('warning', note)
+  process.off('warning', recordWarning)
 
   assert.equal(warnings, [])
 })

@@ -1,4 +1,4 @@
-// Rolling upgrades: a group whose members run two versions of a program.
+// Rolling upgrades: a group whose members run two versions of an application.
 
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -35,7 +35,7 @@ const older = defineMachine({
   },
 })
 
-/** Keeps the state, and has another default and another command. */
+/** Same state shape, with a different default and an extra command. */
 const newer = defineMachine({
   ...older.definition,
   version: 2,
@@ -44,7 +44,7 @@ const newer = defineMachine({
   reducers: { ...older.definition.reducers, double: (state) => (state.value *= 2) },
 })
 
-/** Has another state, and another input of `add`. */
+/** Changes both the state shape and the input of `add`. */
 const reshaped = defineMachine({
   name: 'tally',
   version: 2,
@@ -61,9 +61,8 @@ const reshaped = defineMachine({
 
 const nodes = [1, 2, 3]
 
-async function rejection(call: Promise<unknown>): Promise<string> {
+async function describeRejection(call: Promise<unknown>): Promise<string> {
   const error = await call.catch((thrown: unknown) => thrown)
-
   assert.instance(error, QuorateError)
 
   const { code, outcome, message } = error as QuorateError
@@ -72,7 +71,7 @@ async function rejection(call: Promise<unknown>): Promise<string> {
 
 const hasCode = (code: string) => (error: QuorateError) => error.code === code
 
-/** Two voters. Node 1 runs the new program, and node 2 the old one until `finish`. */
+/** Two voters. Node 1 runs the new build, and node 2 the old one until `finish`. */
 async function halfUpgraded<Old extends Machine, New extends Machine>(before: Old, after: New) {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const disk = new MemoryDisk()
@@ -90,6 +89,7 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
     async finish<T>(meanwhile: () => T): Promise<T> {
       await second.close()
       await waitUntil(() => !replica.status.primary, 'the quorum is lost')
+
       const result = meanwhile()
       second = await openSecond(after)
       await waitUntil(() => replica.version === after.version, 'the group has switched')
@@ -107,14 +107,15 @@ test('a replica that was between two epochs at the switch reports it, too', asyn
     openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
   const old = await openVoter(older)
   await using away = await openReplica({ ...options, machine: newer, transport: network.node(2) })
-
   await away.barrier()
   const reported: unknown[] = []
   away.on('migrated', (versions) => reported.push(versions))
+
   network.partition([[1], [2]])
   await old.close()
   await using voter = await openVoter(newer)
   await waitUntil(() => voter.version === 2 && !away.status.primary, 'the group has switched')
+
   network.heal()
   await waitUntil(() => away.status.primary, 'the replica is back')
   await away.barrier()
@@ -122,25 +123,25 @@ test('a replica that was between two epochs at the switch reports it, too', asyn
   assert.equal(reported, [{ from: 1, to: 2 }])
 })
 
-test('without migrate, the new version works at once, with the schemas and commands of the running one', async () => {
+test('without migrate, a new build serves immediately, using the schemas and commands of the running version', async () => {
   await using group = await halfUpgraded(older, newer)
-
   const { replica } = group
   assert.is(replica.version, 0)
 
   const early = replica.submit.add()
-  const tooEarly = rejection(replica.submit.double())
+  const tooEarly = describeRejection(replica.submit.double())
   assert.is(await early, 1)
 
   const tooOld =
     /^VersionTooOld, unapplied: The command 'double' belongs to version 2 of machine 'tally', but the group runs version 1/
   assert.match(await tooEarly, tooOld)
-  assert.match(await rejection(replica.submit.double()), tooOld)
-  assert.match(await rejection(replica.submit.add('1' as never)), /^InvalidInput/)
+  assert.match(await describeRejection(replica.submit.double()), tooOld)
+  assert.match(await describeRejection(replica.submit.add('1' as never)), /^InvalidInput/)
   assert.equal(
     [replica.version, replica.state, await replica.read(({ value }) => value)],
     [1, { value: 1 }, 1],
   )
+
   assert.is(await group.finish(() => replica.submit.add()), 101)
   assert.is(await replica.submit.double(), 202)
 
@@ -180,25 +181,25 @@ const schemaChanges: Record<string, readonly [z.ZodType, z.ZodType, unknown, unk
 for (const [change, [oldSchema, newSchema, oldInput, newInput]] of Object.entries(schemaChanges)) {
   test(`without migrate, an input that only the new schema understands fails until the switch: ${change}`, async () => {
     const definition = { name: 'puts', initial: () => ({}) }
-    const one = defineMachine({
+    const version1 = defineMachine({
       ...definition,
       version: 1,
       inputs: { put: oldSchema },
       reducers: { put: () => 1 },
     })
-    const two = defineMachine({
+    const version2 = defineMachine({
       ...definition,
       version: 2,
-      previous: one,
+      previous: version1,
       inputs: { put: newSchema },
       reducers: { put: () => 2 },
     })
-    await using group = await halfUpgraded(one, two)
+    await using group = await halfUpgraded(version1, version2)
     const { submit } = group.replica
 
     // The first command is sent before the replica knows the group's version.
-    assert.match(await rejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
-    assert.match(await rejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
+    assert.match(await describeRejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
+    assert.match(await describeRejection(submit.put(newInput)), /^VersionTooOld, unapplied/)
     assert.is(await submit.put(oldInput), 1)
 
     assert.is(await group.finish(() => submit.put(newInput)), 2)
@@ -209,6 +210,7 @@ test('across a migrate, each version is served only while the group runs it', as
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group
   const { previous } = replica
+
   const seen: unknown[] = []
   previous.subscribe(
     ({ value }) => value,
@@ -220,16 +222,18 @@ test('across a migrate, each version is served only while the group runs it', as
   )
   const oldEvents = previous.events()
   const newEvents = replica.events()
+
   assert.equal([previous.state, previous.previous], [{ value: 0 }, undefined])
   assert.is(await previous.submit.add(4), 4)
   assert.is(await previous.read(({ value }) => value), 4)
-  assert.match(await rejection(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
+  assert.match(await describeRejection(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
   assert.match(
-    await rejection(replica.read(() => assert.unreachable())),
+    await describeRejection(replica.read(() => assert.unreachable())),
     /^VersionTooOld, unapplied: This state .* if \(replica\.version === 1\) replica\.previous/,
   )
   assert.throws(() => replica.state, hasCode('VersionTooOld'))
   assert.equal([replica.hasState, previous.hasState], [false, true])
+
   const late: unknown[] = []
   replica.subscribe(
     ({ values }) => values.size,
@@ -242,11 +246,12 @@ test('across a migrate, each version is served only while the group runs it', as
   const { last } = replica.history
   assert.ok((await replica.admin.capture()).start.index >= last)
 
-  const inFlight = await group.finish(() => rejection(previous.submit.add(5)))
+  const inFlight = await group.finish(() => describeRejection(previous.submit.add(5)))
   assert.match(
     inFlight,
     /^VersionTooNew, unapplied: The command 'add' belongs to version 1 .* runs version 2/,
   )
+
   await replica.submit.add({ key: 'a', by: 1 })
   assert.equal(
     [...(await replica.read(({ values }) => values))],
@@ -255,12 +260,17 @@ test('across a migrate, each version is served only while the group runs it', as
       ['old', 4],
     ],
   )
-  assert.match(await rejection(previous.submit.add(1)), /^VersionTooNew, unapplied/)
-  assert.match(await rejection(previous.read(() => assert.unreachable())), /^VersionTooNew, unapplied/)
+
+  assert.match(await describeRejection(previous.submit.add(1)), /^VersionTooNew, unapplied/)
+  assert.match(
+    await describeRejection(previous.read(() => assert.unreachable())),
+    /^VersionTooNew, unapplied/,
+  )
   assert.throws(() => previous.state, hasCode('VersionTooNew'))
   assert.equal([previous.history.at(last), replica.history.at(last)], [{ value: 4 }, undefined])
   assert.throws(() => [...replica.history.entries(last + 1)][0]?.state, hasCode('VersionTooOld'))
   assert.match(JSON.stringify([...replica.history.entries()]), '"state"')
+
   assert.equal(late, [
     [1, 1],
     ['old', undefined],
@@ -268,6 +278,7 @@ test('across a migrate, each version is served only while the group runs it', as
     ['a', undefined],
   ])
   assert.equal(seen, [4, ['old', 4], ['a', 1]])
+
   await replica.close()
   for (const [stream, expected] of [
     [oldEvents, [4]],
@@ -279,7 +290,7 @@ test('across a migrate, each version is served only while the group runs it', as
   }
 })
 
-test('across a migrate, the function of whileLeading runs only on the state of its own version', async () => {
+test('across a migrate, a whileLeading callback runs only on the state of its own version', async () => {
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group
   const terms: string[] = []
@@ -308,14 +319,14 @@ test('across a migrate, the function of whileLeading runs only on the state of i
   assert.is(tokens.size, 2)
 })
 
-test('a command that the switch refuses does not use up its idempotency key', async () => {
+test('a command rejected by the version switch does not use up its idempotency key', async () => {
   await using group = await halfUpgraded(older, reshaped)
   const { replica } = group
 
   await replica.ready()
   const keyed = { idempotency: { client: 'ann', key: 'order 1' } }
   assert.match(
-    await group.finish(() => rejection(replica.previous.with(keyed).submit.add(5))),
+    await group.finish(() => describeRejection(replica.previous.with(keyed).submit.add(5))),
     /^VersionTooNew/,
   )
 
@@ -335,23 +346,23 @@ test('a part that stays the same is served throughout, while another part migrat
   await using group = await halfUpgraded(before, after)
   const { replica } = group
   const same = replica.part('same')
-
   const changed = replica.part('changed')
 
   assert.is(await changed.previous.submit.add(4), 4)
   assert.is(await replica.submit['same/add'](2), 2)
   assert.is(await same.read(({ value }) => value), 2)
-  assert.match(await rejection(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
-  assert.match(await rejection(replica.read(() => assert.unreachable())), /^VersionTooOld/)
+  assert.match(await describeRejection(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
+  assert.match(await describeRejection(replica.read(() => assert.unreachable())), /^VersionTooOld/)
   assert.throws(() => replica.state, hasCode('VersionTooOld'))
   assert.equal([same.state.value, same.hasState, changed.hasState, replica.hasState], [2, true, false, false])
   assert.equal(replica.previous.state, { changed: { value: 4 }, same: { value: 2 } })
+
   assert.is(await group.finish(() => same.submit.add(1)), 3)
   assert.equal([same.version, changed.version, changed.state.values.get('old')], [1, 2, 4])
-  assert.match(await rejection(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
+  assert.match(await describeRejection(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
 })
 
-test('a new group begins with the newest version, and applies a command that was submitted before', async () => {
+test('a new group starts at the newest version, and applies a command that was submitted earlier', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   await using replica = await openReplica({ machine: reshaped, group: 'tally', transport, voters: [1] })
 
@@ -360,7 +371,7 @@ test('a new group begins with the newest version, and applies a command that was
   assert.equal([replica.version, [...replica.state.values]], [2, [['a', 1]]])
 })
 
-test('if `previous` is not what the old program runs, the replica stops, and the error names `previous`', async () => {
+test('if `previous` is not what the old build runs, the replica stops, and the error names `previous`', async () => {
   const edited = defineMachine({ ...older.definition, version: 1, initial: () => ({ value: 1 }) })
   const machine = defineMachine({ ...older.definition, version: 2, previous: edited })
   const network = new MemoryNetwork({ nodes })
@@ -392,7 +403,7 @@ function machineWith(
 }
 
 for (const hasDisk of [false, true]) {
-  test(`later programs need not support the group's first version, ${hasDisk ? 'with' : 'without'} disks`, async () => {
+  test(`later builds need not support the group's first version, ${hasDisk ? 'with' : 'without'} disks`, async () => {
     const network = new MemoryNetwork({ nodes })
     const disks = nodes.map(() => new MemoryDisk())
     const open = async (nodeid: number, lowest: number, highest: number) => {
@@ -415,19 +426,19 @@ for (const hasDisk of [false, true]) {
       [1, 2],
       [2, 3],
     ] as const) {
-      for (const [place, nodeid] of nodes.entries()) {
-        await replicas[place]?.close()
+      for (const [index, nodeid] of nodes.entries()) {
+        await replicas[index]?.close()
         const replica = await open(nodeid, lowest, highest)
-        replicas[place] = replica
+        replicas[index] = replica
         await replica.ready()
         await replica.submit.add(1)
       }
     }
 
-    const [again] = replicas as [(typeof replicas)[0]]
-    await waitUntil(() => again.status.versions.machine === 3, 'all run version 3')
+    const [upgraded] = replicas as [(typeof replicas)[0]]
+    await waitUntil(() => upgraded.status.versions.machine === 3, 'all run version 3')
 
-    assert.is(await again.read(({ value }) => value), 7)
+    assert.is(await upgraded.read(({ value }) => value), 7)
 
     await Promise.all(replicas.map((replica) => replica.close()))
   })
@@ -450,23 +461,23 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
   const open = <M extends Machine>(machine: M) =>
     openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
   const old = await open(older)
-
   await old.submit.add(-1)
   await old.close()
-  const refused = await open(strict)
-  const warning = await refused.once('warning')
+
+  const blocked = await open(strict)
+  const warning = await blocked.once('warning')
   assert.ok(warning.notice === 'machine-failed')
   assert.is(warning.phase, 'migration')
   assert.match(warning.text, /The state cannot be migrated: a negative value. The group keeps its version/)
-  assert.is(await refused.previous.submit.add(2), 1)
-  assert.is(refused.status.versions.machine, 1)
+  assert.is(await blocked.previous.submit.add(2), 1)
+  assert.is(blocked.status.versions.machine, 1)
 
-  await refused.close()
-  const raised = await open(strict)
-  await raised.ready()
-  assert.is(raised.status.versions.machine, 2)
+  await blocked.close()
+  const migrated = await open(strict)
+  await migrated.ready()
+  assert.is(migrated.status.versions.machine, 2)
 
-  await raised.close()
+  await migrated.close()
 })
 
 test('a rolling upgrade migrates once on each replica, and no command comes between the trial and the switch', async () => {
@@ -493,7 +504,7 @@ test('a rolling upgrade migrates once on each replica, and no command comes betw
   assert.is(migrations, 0)
 
   // This command is submitted when a trial has seen a state that can be migrated.
-  const late = second.once('busy').then(() => rejection(second.previous.submit.add(-10)))
+  const late = second.once('busy').then(() => describeRejection(second.previous.submit.add(-10)))
   const third = await open(picky, 3)
   assert.match(await late, /^VersionTooNew, unapplied/)
   assert.is(await second.submit.add(-10), -8)
@@ -546,6 +557,7 @@ test('ready() resolves if a hold arrives while it waits for the switch', async (
   participation.handleApplied(1)
   isHeld = true
   participation.handleApplied(2)
+
   await ready
 })
 

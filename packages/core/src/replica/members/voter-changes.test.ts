@@ -1,4 +1,4 @@
-// `replica.admin.changeVoters`. The rules of the protocol have their tests in protocol/round/change.test.ts.
+// `replica.admin.changeVoters`. The protocol rules are tested in protocol/round/change.test.ts.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -11,21 +11,21 @@ import { describeObstacle } from '../reports/describe.ts'
 
 const test = suite('changeVoters')
 
-const five = [1, 2, 3, 4, 5]
+const fiveNodes = [1, 2, 3, 4, 5]
 type Five = [CounterReplica, CounterReplica, CounterReplica, CounterReplica, CounterReplica]
 
 /** Opens a replica on each node. Only `voters` vote. */
 async function openWith(
   cluster: Cluster,
   voters: readonly number[],
-  more: (nodeid: number) => Partial<Pick<ReplicaOptions, 'storage' | 'role'>> = () => ({}),
+  extraOptions: (nodeid: number) => Partial<Pick<ReplicaOptions, 'storage' | 'role'>> = () => ({}),
 ): Promise<Five> {
-  return (await cluster.openAll((nodeid) => ({ voters, ...more(nodeid) }))) as Five
+  return (await cluster.openAll((nodeid) => ({ voters, ...extraOptions(nodeid) }))) as Five
 }
 
 const votersAt = ({ status }: CounterReplica): readonly number[] => status.voters.nodeids
 
-const quiet = (replica: CounterReplica): CounterReplica => {
+const ignoreWarnings = (replica: CounterReplica): CounterReplica => {
   replica.on('warning', () => {})
   return replica
 }
@@ -35,7 +35,6 @@ test(
   onCluster(
     async (cluster) => {
       const [first, second] = await openWith(cluster, [1])
-
       assert.equal([second.status.role, first.status.standbys], ['standby', [2]])
 
       const events: unknown[] = []
@@ -55,7 +54,7 @@ test(
 )
 
 test(
-  'calls that overlap take effect one after the other, and a repeated call changes nothing',
+  'overlapping calls take effect in sequence, and a repeated call changes nothing',
   onCluster(async (cluster) => {
     const [first, second, , fourth] = await openWith(cluster, [1, 2, 3])
 
@@ -67,11 +66,11 @@ test(
 
     const to = [1, 3, 4, 5]
     assert.equal(await fourth.admin.changeVoters({ add: [4], remove: [2] }), { from: to, to, waitingFor: [] })
-  }, five),
+  }, fiveNodes),
 )
 
 test(
-  'a change that cannot succeed is refused with the reason, also in a dry run',
+  'an impossible change is rejected with a reason, even in a dry run',
   onCluster(async (cluster) => {
     const [first, , third, , fifth] = await openWith(cluster, [1, 2, 3], (nodeid) =>
       nodeid === 4 ? { role: 'learner' } : {},
@@ -104,10 +103,10 @@ test(
         [1, 2, 3],
       ],
     )
-  }, five),
+  }, fiveNodes),
 )
 
-/** Returns a storage whose writes wait until `release` is called. */
+/** Returns a storage backend whose writes wait until `release` is called. */
 function heldStorage(): { readonly storage: Storage; release(): void } {
   const inner = new MemoryDisk().open()
   let held: (() => void)[] | null = []
@@ -122,6 +121,7 @@ function heldStorage(): { readonly storage: Storage; release(): void } {
     for (const write of held ?? []) write()
     held = null
   }
+
   return { storage, release }
 }
 
@@ -155,15 +155,15 @@ test(
 )
 
 test(
-  'closing a replica ends its calls',
+  'closing a replica rejects its pending voter changes',
   onCluster(
     async (cluster) => {
       const first = await cluster.open(1, { voters: [1] })
-
       await first.ready()
       const { storage, release } = heldStorage()
       await cluster.open(2, { voters: [1], storage })
       await waitUntil(() => first.status.members.length === 2, 'node 2 is a member')
+
       const failure = failureOf(first.admin.changeVoters({ add: [2] }))
       await first.submit.add(1)
       await first.close()
@@ -177,14 +177,15 @@ test(
 )
 
 test(
-  'old voters with empty disks do not continue the state from before the group has grown',
+  'old voters with empty disks do not resume the state from before the group grew',
   onCluster(async (cluster) => {
-    const disks = five.map(() => new MemoryDisk())
+    const disks = fiveNodes.map(() => new MemoryDisk())
     const open = (nodeid: number, disk = disks[nodeid - 1] as MemoryDisk) =>
-      cluster.open(nodeid, { voters: five, storage: disk.open() }).then(quiet)
+      cluster.open(nodeid, { voters: fiveNodes, storage: disk.open() }).then(ignoreWarnings)
     const [first, ...others] = await openWith(cluster, [1, 2, 3], (nodeid) => ({
       storage: disks[nodeid - 1]?.open(),
     }))
+
     await first.submit.add(1)
     await first.close()
     await others[0].admin.changeVoters({ add: [4, 5] })
@@ -193,14 +194,15 @@ test(
 
     const stale = await open(1)
     await Promise.all([2, 3].map((nodeid) => open(nodeid, new MemoryDisk())))
-    const waits = { reason: 'no-quorum', missing: [4, 5], withoutData: [2, 3] }
+    const expectedObstacle = { reason: 'no-quorum', missing: [4, 5], withoutData: [2, 3] }
     const isDecided = () =>
-      stale.status.primary || JSON.stringify(stale.status.obstacle) === JSON.stringify(waits)
+      stale.status.primary || JSON.stringify(stale.status.obstacle) === JSON.stringify(expectedObstacle)
     await waitUntil(isDecided, 'the three have met')
     assert.is(stale.status.primary, false)
+
     await Promise.all([4, 5].map((nodeid) => open(nodeid)))
     assert.is(await stale.read(({ value }) => value), 11)
-  }, five),
+  }, fiveNodes),
 )
 
 test(
@@ -222,7 +224,7 @@ test(
 )
 
 test(
-  'force is refused while the group has a majority without the missing nodes',
+  'force is rejected while the group has a majority without the missing nodes',
   onCluster(async (cluster) => {
     const [first] = await openWith(cluster, [1, 2, 3])
 

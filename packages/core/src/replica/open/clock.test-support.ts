@@ -43,7 +43,7 @@ const turnMs = 0.1
 
 /**
  * A clock that advances by a fixed step in each turn of the event loop, while a timer is set. A pause of the
- * process takes no time on it. So no round times out on a busy host, and a test sees only the epochs that it
+ * process takes no time on it, so no round times out on a busy host, and a test sees only the epochs that it
  * causes.
  */
 export class TurnClock extends SteppedClock {

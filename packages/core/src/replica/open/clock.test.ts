@@ -12,7 +12,7 @@ import { systemClock } from './clock.ts'
 
 const test = suite('clock')
 
-const after = (delayMs: number): Promise<number> => {
+const measureDelay = (delayMs: number): Promise<number> => {
   const startMs = systemClock.monotonicMs()
   return new Promise((resolve) =>
     systemClock.setTimer(delayMs, () => resolve(systemClock.monotonicMs() - startMs)),
@@ -22,9 +22,9 @@ const after = (delayMs: number): Promise<number> => {
 test('a timer never fires early', async () => {
   const delays = Array.from({ length: 200 }, (_, i) => i / 7)
 
-  const passed = await Promise.all(delays.map(after))
+  const elapsedMs = await Promise.all(delays.map(measureDelay))
 
-  for (const [place, delayMs] of delays.entries()) assert.ok((passed[place] as number) >= delayMs)
+  for (const [index, delayMs] of delays.entries()) assert.ok((elapsedMs[index] as number) >= delayMs)
 })
 
 test('a cancelled timer does not fire', async () => {
@@ -34,19 +34,19 @@ test('a cancelled timer does not fire', async () => {
   })
 
   cancel()
-  await after(10)
+  await measureDelay(10)
   cancel()
 
   assert.not(fired)
 })
 
-test('a delay can be longer than the longest delay of setTimeout', async () => {
+test('a delay can exceed the maximum that setTimeout supports', async () => {
   let fired = false
   const cancel = systemClock.setTimer(2 ** 31 + 5, () => {
     fired = true
   })
 
-  await after(10)
+  await measureDelay(10)
 
   assert.not(fired)
 
@@ -54,7 +54,7 @@ test('a delay can be longer than the longest delay of setTimeout', async () => {
 })
 
 /** A clock whose monotonic time and wall time are set by the test. */
-class HandClock implements Clock {
+class ManualClock implements Clock {
   nowMs = 0
   offsetMs = 5000
   timers: { readonly dueMs: number; readonly fire: () => void }[] = []
@@ -71,7 +71,7 @@ class HandClock implements Clock {
     const timer = { dueMs: this.nowMs + delayMs, fire }
     this.timers.push(timer)
     return () => {
-      this.timers = this.timers.filter((each) => each !== timer)
+      this.timers = this.timers.filter((other) => other !== timer)
     }
   }
 
@@ -84,7 +84,7 @@ class HandClock implements Clock {
 }
 
 /** Creates the event loop of a replica that is the only member of its group. */
-function loopOn(clock: Clock): Loop {
+function createLoop(clock: Clock): Loop {
   const versions = { lowest: 1, highest: 1 }
   const options: LoopEngineOptions = {
     self: { nodeid: 1, pid: 1, incarnation: 1 as Incarnation },
@@ -117,20 +117,20 @@ function loopOn(clock: Clock): Loop {
 }
 
 test('the loop reads the wall clock every second, even if nothing else happens', () => {
-  const hand = new HandClock()
-  const loop = loopOn(hand)
+  const clock = new ManualClock()
+  const loop = createLoop(clock)
 
   loop.start({ nodeid: 1, pid: 1 })
   assert.is(loop.engine.state.wallOffsetMs, 5000)
 
   for (const offsetMs of [9000, 3000]) {
-    hand.offsetMs = offsetMs
-    hand.pass(1000)
+    clock.offsetMs = offsetMs
+    clock.pass(1000)
     assert.is(loop.engine.state.wallOffsetMs, offsetMs)
   }
 
   loop.stop()
-  assert.is(hand.timers.length, 0)
+  assert.is(clock.timers.length, 0)
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// Openings that fail or are cancelled must leave nothing open.
+// An `openReplica` call that fails or is cancelled must not leak any resources.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -28,24 +28,26 @@ class CountingClock implements Clock {
   }
 
   setTimer(delayMs: number, fire: () => void): () => void {
-    let ended = false
-    const end = (): void => {
-      if (!ended) this.running -= 1
-      ended = true
+    let isFinished = false
+    const finish = (): void => {
+      if (!isFinished) this.running -= 1
+      isFinished = true
     }
+
     this.running += 1
     const cancel = systemClock.setTimer(delayMs, () => {
-      end()
+      finish()
       fire()
     })
+
     return () => {
-      end()
+      finish()
       cancel()
     }
   }
 }
 
-test('a storage cannot be given to two replicas, not even after the first was closed', async () => {
+test('a storage backend cannot be passed to two replicas, even after the first was closed', async () => {
   const machine = defineMachine({
     name: 'counter',
     version: 1,
@@ -66,7 +68,7 @@ test('a storage cannot be given to two replicas, not even after the first was cl
   assert.match(await rejection(), /Open a new storage for each call/)
 })
 
-test('an opening that fails leaves no timer behind', async () => {
+test('a failed openReplica leaves no timer behind', async () => {
   const machine = defineMachine({
     name: 'stateless',
     version: 1,
@@ -85,13 +87,13 @@ test('an opening that fails leaves no timer behind', async () => {
   assert.is(clock.running, 0)
 })
 
-test('openReplica closes the storage if an option is wrong', async () => {
+test('openReplica closes the storage if an option is invalid', async () => {
   const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const disk = new MemoryDisk()
 
-  for (const wrong of [{ overload: 'never' }, { group: '' }, { voters: [] }]) {
-    const options = { machine, group: 'g', transport, voters: [1], storage: disk.open(), ...wrong }
+  for (const invalid of [{ overload: 'never' }, { group: '' }, { voters: [] }]) {
+    const options = { machine, group: 'g', transport, voters: [1], storage: disk.open(), ...invalid }
     const opening = openReplica(options as unknown as ReplicaOptions)
     assert.is(await opening.catch(({ code }) => code), 'BadOption')
   }
@@ -99,26 +101,27 @@ test('openReplica closes the storage if an option is wrong', async () => {
   await disk.open().close()
 })
 
-// A daemon that hangs never answers the transport. The caller can then cancel the opening with the option
-// `signal`.
+// A hung daemon never responds to the transport. The caller can cancel `openReplica` with the `signal`
+// option.
 
 const network = new MemoryNetwork({ nodes: [1, 2] })
 const node = network.node(1)
 
 /** Opens a replica, and fires the signal once the transport waits. Returns the error's code. */
-async function givenUp(waiting: (giveUp: () => void) => Partial<Transport>): Promise<string> {
+async function openAndAbort(createOverrides: (abort: () => void) => Partial<Transport>): Promise<string> {
   const controller = new AbortController()
-  const transport = { ...node, ...waiting(() => controller.abort()) }
+  const transport = { ...node, ...createOverrides(() => controller.abort()) }
   return failureOf(openReplica({ machine: counter, group: 'g', transport, signal: controller.signal }))
 }
 
 for (const method of ['configuredNodes', 'nodeid', 'join'] as const) {
-  test(`the signal ends an opening that waits for the transport's ${method}`, async () => {
-    const wait = (giveUp: () => void) => () => {
-      setImmediate(giveUp)
+  test(`the signal aborts openReplica while it waits for the transport's ${method}`, async () => {
+    const wait = (abort: () => void) => () => {
+      setImmediate(abort)
       return new Promise<never>(() => {})
     }
-    assert.is(await givenUp((giveUp) => ({ [method]: wait(giveUp) })), 'Aborted')
+
+    assert.is(await openAndAbort((abort) => ({ [method]: wait(abort) })), 'Aborted')
   })
 }
 
@@ -128,21 +131,21 @@ test('a join that succeeds after the signal has fired is undone', async () => {
     if (event.type === 'view') members.push(event.members.length)
   }
   const witness = await network.node(2).join('g', listener)
-  let goOn = (): void => {}
+  let resumeJoin = (): void => {}
 
   const join =
-    (giveUp: () => void): Transport['join'] =>
+    (abort: () => void): Transport['join'] =>
     async (...args) => {
-      setImmediate(giveUp)
+      setImmediate(abort)
       await new Promise<void>((resolve) => {
-        goOn = resolve
+        resumeJoin = resolve
       })
       return node.join(...args)
     }
 
-  assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+  assert.is(await openAndAbort((abort) => ({ join: join(abort) })), 'Aborted')
 
-  goOn()
+  resumeJoin()
   await waitUntil(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
   await witness.close()
 })
@@ -154,13 +157,13 @@ test('if a late join cannot be undone, the process continues', async () => {
     throw new Error('the daemon has died')
   }
 
-  const join = (giveUp: () => void) => async () => {
-    giveUp()
+  const join = (abort: () => void) => async () => {
+    abort()
     await new Promise(setImmediate)
     return { close } as Channel
   }
 
-  assert.is(await givenUp((giveUp) => ({ join: join(giveUp) })), 'Aborted')
+  assert.is(await openAndAbort((abort) => ({ join: join(abort) })), 'Aborted')
 
   // An unhandled rejection would fail this test file.
   await waitUntil(() => hasClosed, 'the channel is closed')
@@ -170,7 +173,7 @@ test('if a late join cannot be undone, the process continues', async () => {
 // old id.
 
 /** Keeps the listener of the channel, so that a test can send events to it. */
-class Tapped implements Transport {
+class TappedTransport implements Transport {
   listener: TransportListener = () => {}
   readonly #transport: Transport
 
@@ -195,7 +198,7 @@ class Tapped implements Transport {
 test(
   'a replica stops when its node returns with another id',
   onCluster(async (cluster) => {
-    const tapped = new Tapped(cluster.network.node(1))
+    const tapped = new TappedTransport(cluster.network.node(1))
     const [first] = (await cluster.openAll((nodeid) => (nodeid === 1 ? { transport: tapped } : {}))) as [
       CounterReplica,
     ]

@@ -1,4 +1,4 @@
-// openReplica refuses invalid options, and the error says what to change.
+// openReplica rejects invalid options, and the error says what to change.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -17,7 +17,7 @@ import type { ReplicaOptions } from './options.ts'
 const test = suite('replica options')
 
 const network = new MemoryNetwork({ nodes: [1, 2] })
-const good: ReplicaOptions<typeof counter> = {
+const validOptions: ReplicaOptions<typeof counter> = {
   machine: counter,
   group: 'options',
   transport: network.node(1),
@@ -32,14 +32,14 @@ const narrow = defineMachine({
 })
 
 // biome-ignore lint/suspicious/noExplicitAny: callers without TypeScript can pass anything.
-type Wrong = { readonly [Name in keyof ReplicaOptions]?: any }
+type UntypedOptions = { readonly [Name in keyof ReplicaOptions]?: any }
 
-const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
-  ['a misspelt option', { voter: [1] } as Wrong, /there is no option voter. Did you mean voters\?/],
+const invalidCases: readonly [description: string, options: UntypedOptions, message: RegExp][] = [
+  ['a misspelt option', { voter: [1] } as UntypedOptions, /there is no option voter. Did you mean voters\?/],
   ['a history of 0 entries', { history: { entriesMax: 0 } }, /history.entriesMax must be a positive integer/],
   [
     'an unknown option',
-    { zone: 1 } as Wrong,
+    { zone: 1 } as UntypedOptions,
     /there is no option zone. Valid names: machine, group, transport, voters,/,
   ],
   [
@@ -125,9 +125,9 @@ const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
   ],
 ]
 
-for (const [what, options, message] of refusals) {
-  test(`openReplica refuses ${what}, and leaves nothing open`, async () => {
-    const error = await openReplica({ ...good, ...options } as ReplicaOptions).catch(
+for (const [description, options, message] of invalidCases) {
+  test(`openReplica rejects ${description}, and leaves nothing open`, async () => {
+    const error = await openReplica({ ...validOptions, ...options } as ReplicaOptions).catch(
       (thrown: unknown) => thrown,
     )
 
@@ -135,13 +135,13 @@ for (const [what, options, message] of refusals) {
     assert.is((error as QuorateError).code, 'BadOption')
     assert.match(String(error), message)
 
-    await (await openReplica(good)).close()
+    await (await openReplica(validOptions)).close()
   })
 }
 
-test('an option given as undefined has its default', async () => {
+test('an option set to undefined takes its default', async () => {
   const replica = await openReplica({
-    ...good,
+    ...validOptions,
     limits: { openBytesMax: undefined },
     clock: undefined,
   } as unknown as ReplicaOptions<typeof counter>)
@@ -155,17 +155,16 @@ test('an option given as undefined has its default', async () => {
 
 test('a replica keeps the stored voters if the option `voters` lists others, and warns', async () => {
   const disk = new MemoryDisk()
-  const replica = await openReplica({ ...good, storage: disk.open() })
-
+  const replica = await openReplica({ ...validOptions, storage: disk.open() })
   await replica.submit.add(1)
   await replica.close()
-  const again = await openReplica({ ...good, voters: [1, 2], storage: disk.open() })
 
-  const warnings = differences(again)
-  assert.is(await again.submit.add(1), 2)
+  const restarted = await openReplica({ ...validOptions, voters: [1, 2], storage: disk.open() })
+  const warnings = recordVoterWarnings(restarted)
+  assert.is(await restarted.submit.add(1), 2)
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
 
-  await again.close()
+  await restarted.close()
 })
 
 test('openReplica without options says which options are required', async () => {
@@ -179,9 +178,9 @@ test('openReplica throws VersionTooNew if the storage belongs to a newer machine
   const disk = new MemoryDisk()
   const options = { group: 'versions', transport: new MemoryNetwork({ nodes: [1] }).node(1), voters: [1] }
   const newer = await openReplica({ ...options, machine: versioned(2), storage: disk.open() })
-
   await newer.submit.go()
   await newer.close()
+
   const older = openReplica({ ...options, machine: versioned(1), storage: disk.open() })
   const error = (await older.catch((thrown: unknown) => thrown)) as QuorateError
 
@@ -189,14 +188,14 @@ test('openReplica throws VersionTooNew if the storage belongs to a newer machine
   assert.match(error.message, /has version 2, but this build has version 1 .* Start a newer build/)
 })
 
-test('openReplica refuses a stored command for which the machine has no reducer', async () => {
+test('openReplica rejects a stored command for which the machine has no reducer', async () => {
   const disk = new MemoryDisk()
   const network = new MemoryNetwork({ nodes: [1] })
   const options = { group: 'machines', transport: network.node(1), voters: [1] }
   const first = await openReplica({ ...options, machine: counter, storage: disk.open() })
-
   await first.submit.add(1)
   await first.close()
+
   const other = defineMachine({ name: 'counter', version: 1, initial: () => ({}), reducers: {} })
   const opened = await openReplica({ ...options, machine: other, storage: disk.open() }).catch(String)
 
@@ -207,7 +206,7 @@ test('openReplica refuses a stored command for which the machine has no reducer'
 // group keeps its voters.
 
 /** Returns `transport` with another list of configured nodes. */
-const listing = (transport: Transport, nodeids: readonly number[]): Transport => ({
+const withNodeList = (transport: Transport, nodeids: readonly number[]): Transport => ({
   ...transport,
   configuredNodes: async () => nodeids,
 })
@@ -218,11 +217,11 @@ function open(
   nodeids: readonly number[],
   options: Partial<ReplicaOptions<typeof counter>> = {},
 ): Promise<CounterReplica> {
-  const transport = listing(network.node(1), nodeids)
+  const transport = withNodeList(network.node(1), nodeids)
   return openReplica({ machine: counter, group: 'voters', transport, ...options })
 }
 
-function differences(replica: CounterReplica): VotersDiffer[] {
+function recordVoterWarnings(replica: CounterReplica): VotersDiffer[] {
   const warnings: VotersDiffer[] = []
   replica.on('warning', (warning) => {
     if (warning.notice === 'voters-differ') warnings.push(warning)
@@ -240,13 +239,13 @@ async function rejection(opening: Promise<unknown>): Promise<string> {
 }
 
 /** Opens the disk again. This fails if `openReplica` did not close the storage. */
-const reopened = (disk: MemoryDisk): Storage => disk.open()
+const reopen = (disk: MemoryDisk): Storage => disk.open()
 
 test(
   'without the option `voters`, all configured nodes vote',
   onCluster(async (cluster) => {
     const replicas = await cluster.openAll(() => ({ voters: undefined }))
-    const warnings = replicas.map(differences)
+    const warnings = replicas.map(recordVoterWarnings)
 
     await replicas[0]?.submit.add(1)
 
@@ -259,7 +258,6 @@ test(
 
 test('openReplica needs voters if the transport does not know the nodes', async () => {
   const { join, ...rest } = new MemoryNetwork({ nodes: [1] }).node(1)
-
   const { configuredNodes, ...transport } = { join, ...rest }
   assert.type(configuredNodes, 'function')
 
@@ -267,7 +265,7 @@ test('openReplica needs voters if the transport does not know the nodes', async 
   const opening = openReplica({ machine: counter, group: 'voters', transport, storage: disk.open() })
   assert.match(await rejection(opening), /voters is missing, and this transport does not know/)
 
-  await reopened(disk).close()
+  await reopen(disk).close()
 })
 
 test('openReplica needs voters if the cluster has no node list', async () => {
@@ -277,7 +275,7 @@ test('openReplica needs voters if the cluster has no node list', async () => {
 
   assert.match(await rejection(opening), /voters is missing, and the cluster has no node list \(nodelist /)
 
-  await reopened(disk).close()
+  await reopen(disk).close()
 })
 
 test('openReplica closes the storage if the node list cannot be read', async () => {
@@ -291,41 +289,41 @@ test('openReplica closes the storage if the node list cannot be read', async () 
 
   assert.match(String(await openReplica(options).catch(String)), /no daemon/)
 
-  await reopened(disk).close()
+  await reopen(disk).close()
 })
 
-test('after the node list was edited, a replica keeps its voters and warns once. Another policy is refused', async () => {
+test('after the node list is edited, a replica keeps its voters and warns once, but rejects a different policy', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const disk = new MemoryDisk()
   const first = await open(network, [1], { storage: disk.open() })
-
   await first.submit.add(1)
   await first.close()
-  const again = await open(network, [1, 2], { storage: disk.open() })
-  const warnings = differences(again)
-  await again.submit.add(1)
-  assert.equal(again.status.voters.nodeids, [1])
+
+  const restarted = await open(network, [1, 2], { storage: disk.open() })
+  const warnings = recordVoterWarnings(restarted)
+  await restarted.submit.add(1)
+  assert.equal(restarted.status.voters.nodeids, [1])
 
   network.partition([[1], [2]])
-  await waitUntil(() => again.status.members.length === 1, 'node 1 is alone')
-  await again.submit.add(1)
+  await waitUntil(() => restarted.status.members.length === 1, 'node 1 is alone')
+  await restarted.submit.add(1)
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
 
-  await again.close()
+  await restarted.close()
   const other = open(network, [1], { storage: disk.open(), policy: 'votequorum' })
   assert.match(await rejection(other), /has the policy majority, but this .* the policy votequorum/)
 })
 
 for (const voters of [undefined, [1, 2]]) {
-  test(`until a group begins, ${voters ? 'the option `voters`' : 'the node list'} may change`, async () => {
+  test(`until a group starts, ${voters ? 'the option `voters`' : 'the node list'} may change`, async () => {
     const network = new MemoryNetwork({ nodes: [1] })
     const disk = new MemoryDisk()
     const waiting = await open(network, [1, 2], { storage: disk.open(), voters })
-
     await waitUntil(() => waiting.status.obstacle !== null, 'node 1 waits for node 2')
     await waiting.close()
+
     const alone = await open(network, [1], { storage: disk.open(), voters: voters && [1] })
-    const warnings = differences(alone)
+    const warnings = recordVoterWarnings(alone)
     await alone.submit.add(1)
 
     assert.equal([alone.status.voters.nodeids, warnings], [[1], []])
@@ -338,28 +336,28 @@ test('a voter continues to vote after it was removed from the node list', async 
   const network = new MemoryNetwork({ nodes: [1] })
   const disk = new MemoryDisk()
   const first = await open(network, [1], { storage: disk.open() })
-
   await first.submit.add(1)
   await first.close()
-  const again = await open(network, [2], { storage: disk.open() })
-  await again.submit.add(1)
 
-  assert.equal([again.status.role, again.status.voters.nodeids], ['voter', [1]])
+  const restarted = await open(network, [2], { storage: disk.open() })
+  await restarted.submit.add(1)
 
-  await again.close()
+  assert.equal([restarted.status.role, restarted.status.voters.nodeids], ['voter', [1]])
+
+  await restarted.close()
 })
 
 test(
-  'a node that is added to the cluster after the group began is a standby, and emits a warning',
+  'a node that is added to the cluster after the group started is a standby, and emits a warning',
   onCluster(
     async (cluster) => {
       const [first] = await Promise.all(
         [2, 3, 4].map((nodeid) => cluster.open(nodeid, { voters: [2, 3, 4] })),
       )
-
       await first?.submit.add(1)
+
       const added = await cluster.open(1, { voters: undefined })
-      const warnings = differences(added)
+      const warnings = recordVoterWarnings(added)
       await added.ready()
 
       assert.equal([added.status.role, added.status.voters.nodeids], ['standby', [2, 3, 4]])
@@ -371,12 +369,12 @@ test(
 )
 
 test(
-  'a new group has at most `votersMax` voters, waits for all listed nodes, and does not warn of the others',
+  'a new group has at most `votersMax` voters, waits for all listed nodes, and does not warn about the others',
   onCluster(
     async (cluster) => {
       const open = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
       const [first] = await Promise.all([open(1), open(2)])
-      const warnings = differences(first)
+      const warnings = recordVoterWarnings(first)
 
       await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
       assert.is(first.status.primary, false)

@@ -13,11 +13,11 @@ import { openReplica } from './open-replica.ts'
 const test = suite('tuning')
 
 /** Runs a test on a replica that is the only voter. */
-const alone = (play: (replica: CounterReplica) => Promise<void> | void) =>
-  onOneNode(async (cluster) => play((await cluster.openAll())[0] as CounterReplica))
+const onSingleReplica = (run: (replica: CounterReplica) => Promise<void> | void) =>
+  onOneNode(async (cluster) => run((await cluster.openAll())[0] as CounterReplica))
 
 /** Submits ten commands together, and returns the number of entries that contain them. */
-async function entriesOfTen(replica: CounterReplica): Promise<number> {
+async function countEntriesForTenCommands(replica: CounterReplica): Promise<number> {
   const before = replica.status.applied
   await Promise.all(Array.from({ length: 10 }, () => replica.submit.add(1)))
   return replica.status.applied - before
@@ -25,14 +25,14 @@ async function entriesOfTen(replica: CounterReplica): Promise<number> {
 
 test(
   'a new batchCommandsMax applies from the next batch',
-  alone(async (replica) => {
-    assert.is(await entriesOfTen(replica), 1)
+  onSingleReplica(async (replica) => {
+    assert.is(await countEntriesForTenCommands(replica), 1)
 
     replica.admin.tune({ limits: { batchCommandsMax: 2 } })
-    assert.is(await entriesOfTen(replica), 5)
+    assert.is(await countEntriesForTenCommands(replica), 5)
 
     replica.admin.tune({ limits: { batchCommandsMax: undefined } })
-    assert.is(await entriesOfTen(replica), 1)
+    assert.is(await countEntriesForTenCommands(replica), 1)
   }),
 )
 
@@ -57,7 +57,7 @@ test(
 )
 
 test(
-  'a lower noQuorumMs ends a wait that has already begun',
+  'lowering noQuorumMs also shortens a wait in progress',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as [CounterReplica]
 
@@ -84,8 +84,8 @@ test('a batch always fits into one message of the transport', async () => {
 })
 
 test(
-  'a lower unreadEventsMax applies to open streams of events',
-  alone(async (replica) => {
+  'a lower unreadEventsMax applies to open event streams',
+  onSingleReplica(async (replica) => {
     const events = replica.events()
 
     replica.admin.tune({ limits: { unreadEventsMax: 1 } })
@@ -98,7 +98,7 @@ test(
 
 test(
   '`tuned` lists the changed options, and is not published if there are none',
-  alone(async (replica) => {
+  onSingleReplica(async (replica) => {
     const published: unknown[] = []
 
     replica.on('tuned', ({ changed, limits, timeouts }) =>
@@ -118,7 +118,7 @@ test(
   }),
 )
 
-const refusals: readonly [what: string, changes: unknown, message: RegExp][] = [
+const invalidCases: readonly [description: string, changes: unknown, message: RegExp][] = [
   ['null instead of changes', null, /needs an object with limits or timeouts \(got null\)/],
   ['an unknown option', { limit: {} }, /there is no option limit. Did you mean limits/],
   ['an unknown limit', { limits: { batchMax: 1 } }, /there is no limits.batchMax. Valid names: /],
@@ -152,17 +152,16 @@ const refusals: readonly [what: string, changes: unknown, message: RegExp][] = [
   ],
 ]
 
-for (const [what, changes, message] of refusals) {
+for (const [description, changes, message] of invalidCases) {
   test(
-    `tune refuses ${what} and changes nothing`,
-    alone((replica) => {
+    `tune rejects ${description} and changes nothing`,
+    onSingleReplica((replica) => {
       const before = replica.admin.bounds
-      const both = { timeouts: { stallMs: 7 }, ...(changes as Tunables) }
-
-      const given = changes === null ? changes : both
+      const withValidChange = { timeouts: { stallMs: 7 }, ...(changes as Tunables) }
+      const tunables = changes === null ? changes : withValidChange
 
       assert.throws(
-        () => replica.admin.tune(given as Tunables),
+        () => replica.admin.tune(tunables as Tunables),
         (error: QuorateError) => error.code === 'BadOption' && message.test(error.message),
       )
       assert.equal(replica.admin.bounds, before)
@@ -172,7 +171,7 @@ for (const [what, changes, message] of refusals) {
 
 test(
   'limits that depend on each other can be raised together',
-  alone((replica) => {
+  onSingleReplica((replica) => {
     const openBytesMax = 2 ** 30
 
     assert.throws(() => replica.admin.tune({ limits: { openBytesMax } }), /queuedBytesMax must be at least/)
@@ -186,8 +185,9 @@ test(
 
 test(
   'a closed replica cannot be tuned',
-  alone(async (replica) => {
+  onSingleReplica(async (replica) => {
     await replica.close()
+
     assert.throws(
       () => replica.admin.tune({ limits: { batchCommandsMax: 1 } }),
       (error: QuorateError) => error.code === 'Closed',

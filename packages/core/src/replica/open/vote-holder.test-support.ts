@@ -11,7 +11,9 @@ const { voteLock, ...transport } = new MemoryNetwork({ nodes: [1] }).node(1)
 
 process.removeAllListeners('warning')
 subscribe('quorate:warning', (message) => console.log(`waits for ${(message as { lock: string }).lock}`))
+
 const replica = await openReplica({ machine: counter, group, transport, voters: [1] })
 await replica.ready()
+
 console.log(voteLock === undefined ? 'MemoryNetwork has no `voteLock` to leave out' : 'holds')
 setInterval(() => {}, 1000)

@@ -13,7 +13,7 @@ import { voteLockContract } from '../../contracts/vote-lock.ts'
 import { failureOf, onOneNode } from '../cluster.test-support.ts'
 import { systemVoteLock } from './vote-lock.ts'
 
-const test = suite('vote of a node')
+const test = suite('vote lock')
 
 test(
   'a second voter on a node emits a warning that names the lock, and joins after the first was closed',
@@ -42,6 +42,7 @@ test(
   onOneNode(async (cluster) => {
     const voter = await cluster.open(1)
     const learner = await cluster.open(1, { role: 'learner' })
+
     await voter.submit.add(5)
     await waitUntil(() => learner.state.value === 5, 'the learner has applied the command')
   }),
@@ -94,7 +95,7 @@ test(
 // The lock of the operating system, with real processes that are killed.
 
 const group = `vote-test-${process.pid}`
-const program = fileURLToPath(new URL('vote-holder.test-support.ts', import.meta.url))
+const holderScript = fileURLToPath(new URL('vote-holder.test-support.ts', import.meta.url))
 
 for (const { name, run } of voteLockContract(systemVoteLock, group)) test(name, run)
 
@@ -108,19 +109,18 @@ interface Holder {
 /**
  * Starts a process that opens a voting replica. These processes share the system's vote lock, but no network.
  */
-function open(groupName: string): Holder {
-  const args = [...process.execArgv, program, groupName]
+function spawnHolder(groupName: string): Holder {
+  const args = [...process.execArgv, holderScript, groupName]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   return { child, line: async () => String((await lines.next()).value) }
 }
 
 test('a waiting process gets the vote of a killed process, but not that of a paused one', async () => {
-  const first = open(`${group}-kill`)
-
+  const first = spawnHolder(`${group}-kill`)
   assert.is(await first.line(), 'holds')
 
-  const second = open(`${group}-kill`)
+  const second = spawnHolder(`${group}-kill`)
   assert.match(
     await second.line(),
     new RegExp(`^waits for the abstract socket @quorate-vote/${group}-kill/1$`),
@@ -154,7 +154,7 @@ test('the socket has the same address on all versions of Node', async () => {
 test('a waiting process gets a vote that another process releases', async () => {
   const held = await systemVoteLock.take({ group: `${group}-close`, nodeid: 1 }, { waiting() {} })
 
-  const other = open(`${group}-close`)
+  const other = spawnHolder(`${group}-close`)
   assert.match(await other.line(), /^waits for/)
 
   await held.release()

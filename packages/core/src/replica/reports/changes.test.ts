@@ -42,8 +42,8 @@ const stock = (nodeid: number) =>
 
 type Stock = Replica<ReturnType<typeof stock>>
 
-async function play(
-  test: (replicas: readonly [Stock, Stock, Stock], network: MemoryNetwork) => Promise<void>,
+async function withReplicas(
+  run: (replicas: readonly [Stock, Stock, Stock], network: MemoryNetwork) => Promise<void>,
   limits: ReplicaOptions<ReturnType<typeof stock>>['limits'] = {},
 ): Promise<void> {
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
@@ -62,55 +62,57 @@ async function play(
 
   try {
     await Promise.all(replicas.map((replica) => replica.ready()))
-    await test(replicas, network)
+    await run(replicas, network)
   } finally {
     await Promise.all(replicas.map((replica) => replica.close()))
   }
 }
 
-const text = ({ key, before, after }: TableChange<{ readonly count: number }>): string =>
+const formatChange = ({ key, before, after }: TableChange<{ readonly count: number }>): string =>
   `${key} ${before?.count ?? '-'} ${after?.count ?? '-'}`
 
-test('each entry that was added, changed or removed is reported in the order of the keys', () =>
-  play(async ([replica, other]) => {
+test('added, changed and removed entries are reported in key order', () =>
+  withReplicas(async ([replica, other]) => {
     await other.submit.put({ old: 1 })
     await replica.read(() => {})
-    const heard: string[] = []
-    const end = replica.changes(
+
+    const reported: string[] = []
+    const unsubscribe = replica.changes(
       ({ items }) => items,
-      (change) => heard.push(text(change)),
+      (change) => reported.push(formatChange(change)),
     )
+
     await other.submit.put({ c: 3, a: 1, b: 2 })
     await other.submit.touch()
     await other.submit.put({ a: 1, b: 5 })
     await other.submit.remove('old')
     await replica.read(() => {})
-    assert.equal(heard, ['a - 1', 'b - 2', 'c - 3', 'b 2 5', 'old 1 -'])
+    assert.equal(reported, ['a - 1', 'b - 2', 'c - 3', 'b 2 5', 'old 1 -'])
 
-    end()
+    unsubscribe()
     await replica.submit.remove('a')
-    assert.is(heard.length, 5)
+    assert.is(reported.length, 5)
   }))
 
-test('a listener that ends its subscription receives no further change, not even from the same command', () =>
-  play(async ([replica]) => {
-    const heard: string[] = []
-    const end = replica.changes(
+test('a listener that unsubscribes receives no further changes, even from the same command', () =>
+  withReplicas(async ([replica]) => {
+    const reported: string[] = []
+    const unsubscribe = replica.changes(
       ({ items }) => items,
       (change) => {
-        heard.push(text(change))
-        end()
+        reported.push(formatChange(change))
+        unsubscribe()
       },
     )
 
     await replica.submit.put({ a: 1, b: 2 })
     await replica.submit.touch()
 
-    assert.equal(heard, ['a - 1'])
+    assert.equal(reported, ['a - 1'])
   }))
 
-test('a missing table counts as empty, and a value that is not a table is refused', () =>
-  play(async ([replica]) => {
+test('a missing table counts as empty, and a value that is not a table is rejected', () =>
+  withReplicas(async ([replica]) => {
     replica.changes(
       ({ later }) => later,
       () => assert.unreachable(),
@@ -128,52 +130,57 @@ test('a missing table counts as empty, and a value that is not a table is refuse
   }))
 
 test('a replica that receives a snapshot reports the differences from its previous state', () =>
-  play(
+  withReplicas(
     async ([first, , third], network) => {
       await first.submit.put({ same: 1, changed: 1, removed: 1 })
       await third.read(() => {})
-      const heard: string[] = []
+
+      const reported: string[] = []
       third.changes(
         ({ items }) => items,
-        (change) => heard.push(text(change)),
+        (change) => reported.push(formatChange(change)),
       )
+
       network.partition([[1, 2], [3]])
       await waitUntil(() => first.status.members.length === 2, 'node 3 is away')
       await first.submit.put({ added: 1, changed: 2, same: 1 })
       await first.submit.remove('removed')
-      for (let at = 0; at < 20; at++) await first.submit.touch()
+      for (let i = 0; i < 20; i++) await first.submit.touch()
+
       const current = third.once('current')
       network.heal()
       assert.ok(((await current).snapshot ?? 0) > 0, 'it has received a snapshot')
 
-      await waitUntil(() => heard.length >= 3, 'all changes')
-      assert.equal(heard, ['added - 1', 'changed 1 2', 'removed 1 -'])
+      await waitUntil(() => reported.length >= 3, 'all changes')
+      assert.equal(reported, ['added - 1', 'changed 1 2', 'removed 1 -'])
     },
     { retainedEntriesMax: 1, retainedBytesMax: 1 },
   ))
 
 test('a replica that diverged and starts over reports only the table entries that were wrong', () =>
-  play(
+  withReplicas(
     async ([first, , third], network) => {
-      for (let at = 0; at < 20; at++) await first.submit.put({ [`k${at}`]: 1 })
+      for (let i = 0; i < 20; i++) await first.submit.put({ [`k${i}`]: 1 })
       outside.skewedNode = 3
       await first.submit.put({ wrong: 1 })
       await third.read(() => {})
       outside.skewedNode = 0
-      const heard: string[] = []
+
+      const reported: string[] = []
       third.changes(
         ({ items }) => items,
-        (change) => heard.push(text(change)),
+        (change) => reported.push(formatChange(change)),
       )
+
       const diverged = third.once('diverged')
       const current = third.once('current')
       network.reform([1, 2, 3])
       await diverged
       await current
       await third.submit.put({ last: 1 })
-      await waitUntil(() => heard.length > 1, 'the changes')
+      await waitUntil(() => reported.length > 1, 'the changes')
 
-      assert.equal(heard, ['wrong 2 1', 'last - 1'])
+      assert.equal(reported, ['wrong 2 1', 'last - 1'])
     },
     { chunkBytesMax: 1000 },
   ))

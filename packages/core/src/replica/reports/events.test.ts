@@ -23,17 +23,17 @@ const names: readonly ReplicaEventName[] = [
   'stopped',
 ]
 
-const lastView = (published: readonly string[]) => published.findLast((each) => each.startsWith('view'))
+const lastView = (published: readonly string[]) => published.findLast((event) => event.startsWith('view'))
 
-/** Collects uncaught exceptions until `end` is called. */
-function noteUncaught(): { thrown: unknown[]; end(): void } {
+/** Collects uncaught exceptions until `stop` is called. */
+function recordUncaught(): { thrown: unknown[]; stop(): void } {
   const thrown: unknown[] = []
-  const note = (error: unknown): void => void thrown.push(error)
-  process.on('uncaughtException', note)
-  return { thrown, end: () => process.off('uncaughtException', note) }
+  const listener = (error: unknown): void => void thrown.push(error)
+  process.on('uncaughtException', listener)
+  return { thrown, stop: () => process.off('uncaughtException', listener) }
 }
 
-function record(replica: CounterReplica): string[] {
+function recordEvents(replica: CounterReplica): string[] {
   const published: string[] = []
   for (const name of names) replica.on(name, () => published.push(name))
   replica.on('view', ({ members }) => published.push(`view ${members.map(({ nodeid }) => nodeid)}`))
@@ -44,7 +44,7 @@ test(
   'a replica publishes its events in order when it is cut off and when it returns',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
-    const published = record(replica)
+    const published = recordEvents(replica)
 
     cluster.network.partition([[1], [2, 3]])
     await replica.once('no-quorum')
@@ -53,13 +53,13 @@ test(
     await waitUntil(() => published.at(-1) === 'quorum', 'all is published')
 
     // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again.
-    const once = published.filter((each, place) =>
-      each.startsWith('view')
-        ? each !== lastView(published.slice(0, place))
-        : each !== 'no-quorum' || published.indexOf(each) === place,
+    const deduplicated = published.filter((event, index) =>
+      event.startsWith('view')
+        ? event !== lastView(published.slice(0, index))
+        : event !== 'no-quorum' || published.indexOf(event) === index,
     )
 
-    assert.equal(once, ['view 1', 'no-quorum', 'view 1,2,3', 'quorum'])
+    assert.equal(deduplicated, ['view 1', 'no-quorum', 'view 1,2,3', 'quorum'])
   }),
 )
 
@@ -91,7 +91,7 @@ test(
   'a new replica publishes `current` when it is up to date',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
-    const published = record(replica)
+    const published = recordEvents(replica)
 
     await replica.once('current')
 
@@ -103,24 +103,24 @@ test(
   'a subscription is notified only if the selected value has changed',
   onCluster(async (cluster) => {
     const [replica, other] = (await cluster.openAll()) as Three
-    const heard: unknown[] = []
-    const end = replica.subscribe(
+    const received: unknown[] = []
+    const unsubscribe = replica.subscribe(
       (state) => state.value,
-      (value, before) => heard.push([before, value]),
+      (value, before) => received.push([before, value]),
     )
 
     await other.submit.add(3)
     await other.submit.register('not selected')
     await other.submit.add(4)
     await replica.read(() => {})
-    assert.equal(heard, [
+    assert.equal(received, [
       [0, 3],
       [3, 7],
     ])
 
-    end()
+    unsubscribe()
     await replica.submit.add(1)
-    assert.is(heard.length, 2)
+    assert.is(received.length, 2)
   }),
 )
 
@@ -128,24 +128,24 @@ test(
   'a subscription compares values with the given function',
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
-    const heard: unknown[] = []
-    const even = (a: number, b: number) => a % 2 === b % 2
+    const received: unknown[] = []
+    const haveSameParity = (a: number, b: number) => a % 2 === b % 2
 
     replica.subscribe(
       (state) => state.value,
-      (value) => heard.push(value),
-      even,
+      (value) => received.push(value),
+      haveSameParity,
     )
 
     for (let i = 0; i < 4; i++) await replica.submit.add(i)
     await replica.read(() => {})
 
-    assert.equal(heard, [1, 6])
+    assert.equal(received, [1, 6])
   }),
 )
 
 test(
-  'events of the machine arrive in order on every replica, and the stream ends with the replica',
+  'machine events arrive in order on every replica, and the stream closes with the replica',
   onCluster(async (cluster) => {
     const [first, second] = (await cluster.openAll()) as Three
     const streams = [first, second].map((replica) => replica.events())
@@ -158,7 +158,6 @@ test(
 
     for (const stream of streams) {
       const events: Emitted[] = []
-
       for await (const emitted of stream) events.push(emitted)
 
       assert.equal(
@@ -187,7 +186,7 @@ test(
 )
 
 test(
-  'a stream can be ended at any time, even before its first event',
+  'a stream can be closed at any time, even before its first event',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
     const waiting = replica.events()
@@ -203,10 +202,10 @@ test(
     }
 
     for (const stream of [replica.events(), replica.events()]) {
-      const two = [stream.next(), stream.next()]
+      const reads = [stream.next(), stream.next()]
       for (const name of ['x', 'y']) await replica.submit.register(`${name}${replica.state.names.length}`)
       assert.equal(
-        (await Promise.all(two)).map(({ done }) => done),
+        (await Promise.all(reads)).map(({ done }) => done),
         [false, false],
       )
     }
@@ -217,13 +216,13 @@ test(
   'a replica that returns with an empty state does not emit the events that it missed',
   onCluster(async (cluster) => {
     const [first, , third] = (await cluster.openAll()) as Three
-
     await first.submit.register('before')
     await third.close()
     await first.submit.register('meanwhile')
-    const again = await cluster.open(3)
-    const next = again.events().next()
-    await again.ready()
+
+    const reopened = await cluster.open(3)
+    const next = reopened.events().next()
+    await reopened.ready()
     await first.submit.register('now')
 
     assert.equal((await next).value?.event, { registered: 'now' })
@@ -249,22 +248,23 @@ test(
   'if a listener throws, the others still receive the event, unless they were removed',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
-
     await replica.ready()
-    const { thrown, end } = noteUncaught()
-    const heard: string[] = []
+    const { thrown, stop } = recordUncaught()
+    const received: string[] = []
+
     replica.on('view', () => {
-      endLast()
+      removeLast()
       throw new Error('of a listener')
     })
-    replica.on('view', () => heard.push('second'))
-    const endLast = replica.on('view', () => heard.push('ended'))
+    replica.on('view', () => received.push('second'))
+    const removeLast = replica.on('view', () => received.push('ended'))
+
     cluster.network.reform([1])
-    await waitUntil(() => heard.length > 0 && thrown.length > 0, 'both listeners were called')
-    end()
+    await waitUntil(() => received.length > 0 && thrown.length > 0, 'both listeners were called')
+    stop()
 
     assert.is(String(thrown[0]), 'Error: of a listener')
-    assert.not(heard.includes('ended'))
+    assert.not(received.includes('ended'))
   }),
 )
 
@@ -272,11 +272,11 @@ test(
   'a subscription that throws disturbs neither the replica nor other subscriptions',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
-
     await replica.ready()
-    const { thrown, end } = noteUncaught()
+    const { thrown, stop } = recordUncaught()
     let selections = 0
-    const heard: number[] = []
+    const received: number[] = []
+
     replica.subscribe(
       () => {
         if (selections++ > 0) throw new Error('of a selector')
@@ -293,14 +293,14 @@ test(
 
     replica.subscribe(
       (state) => state.value,
-      (value) => heard.push(value),
+      (value) => received.push(value),
     )
     assert.is(await replica.submit.add(1), 1)
 
     await waitUntil(() => thrown.length === 2, 'both errors are thrown')
-    end()
+    stop()
     assert.equal(thrown.map(String).sort(), ['Error: of a listener', 'Error: of a selector'])
-    assert.equal(heard, [1])
+    assert.equal(received, [1])
   }),
 )
 
@@ -308,13 +308,13 @@ test(
   'events are also published on diagnostics channels, with group and node',
   onOneNode(async (cluster) => {
     const published: unknown[] = []
-    const note = (message: unknown) => published.push(message)
+    const listener = (message: unknown) => published.push(message)
     const quorum = channel('quorate:quorum')
 
-    quorum.subscribe(note)
+    quorum.subscribe(listener)
     const replica = await cluster.open(1)
     await replica.ready()
-    quorum.unsubscribe(note)
+    quorum.unsubscribe(listener)
 
     assert.equal(published, [{ group: 'test', nodeid: 1 }])
   }),
@@ -325,18 +325,18 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll()) as Three
     const published: unknown[] = []
-    const note = (message: unknown) => published.push(message)
+    const listener = (message: unknown) => published.push(message)
     const warning = channel('quorate:warning')
 
-    warning.subscribe(note)
+    warning.subscribe(listener)
     replica.admin.reportFenced(2)
-    warning.unsubscribe(note)
+    warning.unsubscribe(listener)
 
     assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-rejected', fenced: 2 }])
   }),
 )
 
-const described: readonly (readonly [Obstacle, RegExp])[] = [
+const descriptions: readonly (readonly [Obstacle, RegExp])[] = [
   [
     { reason: 'no-quorum', missing: [2] },
     /^node 2 is missing, or this node is cut off from it: .* restore the network\. .* replica\.admin\.force$/,
@@ -376,7 +376,7 @@ const described: readonly (readonly [Obstacle, RegExp])[] = [
 ]
 
 test('each obstacle is described with what is missing and what to do', () => {
-  for (const [obstacle, words] of described) assert.match(describeObstacle(obstacle), words)
+  for (const [obstacle, pattern] of descriptions) assert.match(describeObstacle(obstacle), pattern)
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// `replica.history`: where it begins after a restart, a snapshot or a forced log, and how readers follow it.
+// `replica.history`: where it starts after a restart, a snapshot or a forced log, and how readers follow it.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
@@ -12,7 +12,7 @@ import { type CounterReplica, onCluster, onOneNode } from '../cluster.test-suppo
 const test = suite('history')
 const history = {}
 
-const added = ({ name, input, outcome }: HistoryRecord): number =>
+const amountAdded = ({ name, input, outcome }: HistoryRecord): number =>
   name === 'add' && outcome.status === 'done' ? (input as number) : 0
 
 /**
@@ -23,18 +23,19 @@ function checkStates({ history, state }: CounterReplica): number {
   for (const entry of history.entries()) {
     is(entry.state.value, value, `after ${entry.index}`)
     is(history.at(entry.index), entry.state)
-    if (entry.index > history.first) value -= entry.records.reduce((sum, record) => sum + added(record), 0)
+    if (entry.index > history.first)
+      value -= entry.records.reduce((sum, record) => sum + amountAdded(record), 0)
   }
 
   return value
 }
 
 const add = async (replica: CounterReplica, count: number): Promise<void> => {
-  for (let at = 1; at <= count; at++) await replica.submit.add(at)
+  for (let amount = 1; amount <= count; amount++) await replica.submit.add(amount)
 }
 
 test(
-  'after a restart, the history begins at the newest snapshot in the storage',
+  'after a restart, the history starts at the newest stored snapshot',
   onOneNode(async (cluster) => {
     const disk = new MemoryDisk()
     const limits = { logBytesMax: 2000 }
@@ -47,10 +48,10 @@ test(
     await replica.close()
     equal(replica.history.at(replica.history.last - 1), before)
 
-    const again = await cluster.open(1, { history, limits, storage: disk.open() })
-    ok(again.history.first > 10 && again.history.first < again.history.last)
-    ok(checkStates(again) > 0)
-    equal(again.history.at(replica.history.last - 1), before)
+    const reopened = await cluster.open(1, { history, limits, storage: disk.open() })
+    ok(reopened.history.first > 10 && reopened.history.first < reopened.history.last)
+    ok(checkStates(reopened) > 0)
+    equal(reopened.history.at(replica.history.last - 1), before)
   }),
 )
 
@@ -65,6 +66,7 @@ test(
     cluster.network.partition([[1, 2], [3]])
     await waitUntil(() => first?.status.members.length === 2, 'node 3 is away')
     await add(first as CounterReplica, 30)
+
     const current = third?.once('current')
     cluster.network.heal()
     const { snapshot } = (await current) ?? {}
@@ -80,10 +82,10 @@ test(
   'a replica that adopts a forced log no longer shows the records of its old log',
   onCluster(async (cluster) => {
     const [survivor, second] = (await cluster.openAll(() => ({ history }))) as CounterReplica[]
-
     await survivor?.submit.add(1)
     const batches: HistoryBatch[] = []
     second?.history.follow((batch) => batches.push(batch))
+
     cluster.network.partition([[1], [2, 3]])
     await second?.submit.add(100)
     await waitUntil(() => survivor?.status.primary === false, 'node 1 is alone')
@@ -97,18 +99,18 @@ test(
     is(batches.filter(({ restarted }) => restarted).length, 1)
 
     const inputs = [...(second as CounterReplica).history.entries()].flatMap(({ records }) =>
-      records.map(added),
+      records.map(amountAdded),
     )
     is(inputs.includes(100), false)
   }),
 )
 
 test(
-  'a reader receives all new entries at once when it is ready, and learns how many were dropped',
+  'a reader receives all new entries in one batch when it is ready, and learns how many were dropped',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1, { history: { entriesMax: 16 } })
-
     await replica.ready()
+
     const batches: (readonly [entries: number, missed: number])[] = []
     let release = (): void => {}
     const stop = replica.history.follow(({ entries, missed, restarted }) => {
@@ -142,29 +144,29 @@ test(
 )
 
 test(
-  'a reader that has ended is freed, even if no further entry is applied',
+  'an unsubscribed reader is freed, even if no further entry is applied',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1, { history })
-
     await replica.ready()
-    const follow = (ends: boolean): WeakRef<object> => {
+
+    const follow = (unsubscribes: boolean): WeakRef<object> => {
       const listener = (): void => {}
       const stop = replica.history.follow(listener)
-      if (ends) queueMicrotask(stop)
+      if (unsubscribes) queueMicrotask(stop)
       return new WeakRef(listener)
     }
 
-    const ended = follow(true)
-    const open = follow(false)
+    const unsubscribed = follow(true)
+    const subscribed = follow(false)
     await turn()
     collectGarbage()
 
-    equal([ended.deref() === undefined, open.deref() === undefined], [true, false])
+    equal([unsubscribed.deref() === undefined, subscribed.deref() === undefined], [true, false])
   }),
 )
 
 test(
-  'a replica without a history says how to get one',
+  'accessing a disabled history throws an error that explains how to enable it',
   onOneNode(async (cluster) => {
     const replica = await cluster.open(1)
     throws(() => replica.history, /open the replica with the option history/)

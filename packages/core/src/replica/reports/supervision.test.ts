@@ -16,7 +16,7 @@ const test = suite('supervision')
 
 /** A watched disk that finishes writes when the test says so, and a clock that the test sets. */
 function watchedDisk() {
-  const ends: ((error?: Error) => void)[] = []
+  const pendingWrites: ((error?: Error) => void)[] = []
   const failures: Error[] = []
   const warnings: number[] = []
   let nowMs = 0
@@ -32,14 +32,14 @@ function watchedDisk() {
     },
   }
 
-  const storage: LoopStorage = { stored: null, write: (_, done) => void ends.push(done) }
+  const storage: LoopStorage = { stored: null, write: (_, done) => void pendingWrites.push(done) }
   const watch = new DiskWatch(
     clock,
     ({ forMs }) => warnings.push(forMs),
     (error) => failures.push(error),
   )
-
   watch.instrument(storage)
+
   const pass = (ms: number): void => {
     const endMs = nowMs + ms
 
@@ -57,15 +57,15 @@ function watchedDisk() {
     watch,
     warnings,
     failures,
-    ends,
+    pendingWrites,
     pass,
     write: () => storage.write({}, () => {}),
-    end: (error?: Error) => ends.shift()?.(error),
+    finishWrite: (error?: Error) => pendingWrites.shift()?.(error),
   }
 }
 
 test('a silent disk is reported once, and again if it finishes a write and then falls silent', () => {
-  const { warnings, pass, write, end } = watchedDisk()
+  const { warnings, pass, write, finishWrite } = watchedDisk()
 
   write()
   write()
@@ -76,17 +76,17 @@ test('a silent disk is reported once, and again if it finishes a write and then 
   // A second check confirms the silence after 100 ms.
   assert.equal(warnings, [silentMs + 100])
 
-  end()
+  finishWrite()
   pass(3 * silentMs)
   assert.is(warnings.length, 2)
 })
 
 test('a disk that is busy is not reported', () => {
-  const { warnings, pass, write, end } = watchedDisk()
+  const { warnings, pass, write, finishWrite } = watchedDisk()
 
   for (let i = 0; i < 20; i++) {
     write()
-    if (i > 0) end()
+    if (i > 0) finishWrite()
     pass(silentMs / 2)
   }
 
@@ -94,30 +94,30 @@ test('a disk that is busy is not reported', () => {
 })
 
 test('an idle replica makes empty writes, and reports their errors', () => {
-  const { watch, warnings, failures, ends, pass, end } = watchedDisk()
+  const { watch, warnings, failures, pendingWrites, pass, finishWrite } = watchedDisk()
 
   watch.start()
 
   for (let count = 1; count <= 3; count++) {
     pass(silentMs)
-    assert.is(ends.length, 1)
-    end()
+    assert.is(pendingWrites.length, 1)
+    finishWrite()
   }
 
   pass(silentMs)
-  end(new Error('The directory is gone.'))
+  finishWrite(new Error('The directory is gone.'))
 
   assert.equal([warnings.length, failures.length], [0, 1])
 })
 
-test('after end(), a silent disk is not reported', () => {
-  const { watch, warnings, ends, pass, write } = watchedDisk()
+test('after close(), a silent disk is not reported', () => {
+  const { watch, warnings, pendingWrites, pass, write } = watchedDisk()
 
   write()
   watch.close()
   pass(10 * silentMs)
 
-  assert.equal([warnings.length, ends.length], [0, 1])
+  assert.equal([warnings.length, pendingWrites.length], [0, 1])
 })
 
 // The next tests are about consumers: other processes on this node, each with a queue of unread messages.
@@ -158,12 +158,12 @@ class WatchedNode {
   }
 
   /**
-   * Makes one check for each number in `beyond`, with a queue of `queuedMax + number` messages. Returns for
+   * Makes one check for each number in `excess`, with a queue of `queuedMax + number` messages. Returns for
    * each check whether the process then counts as slow.
    */
-  async check(...beyond: number[]): Promise<boolean[]> {
+  async check(...excess: number[]): Promise<boolean[]> {
     const slow: boolean[] = []
-    for (const count of beyond) {
+    for (const count of excess) {
       this.respond = async () => [consumer(queuedMax + count)]
       await this.fire()
       slow.push(this.watch.slowConsumers.length > 0)
@@ -200,9 +200,8 @@ test('a slow consumer is reported once, and listed until it has recovered', asyn
   )
 })
 
-test('the next check waits for the answer to the last one', async () => {
+test('the next check waits for the result of the previous one', async () => {
   const node = new WatchedNode()
-
   assert.is(node.delayMs, checkEveryMs)
 
   let onResponse = (_: readonly Consumer[]): void => {}
@@ -219,8 +218,8 @@ test('the next check waits for the answer to the last one', async () => {
 })
 
 test('the first check that fails is reported, and the next check comes later than usual', async () => {
-  const heard: unknown[] = []
-  const listen = (message: unknown): unknown => heard.push(message)
+  const published: unknown[] = []
+  const listen = (message: unknown): unknown => published.push(message)
 
   subscribe('quorate:consumers-unknown', listen)
   const node = new WatchedNode()
@@ -233,7 +232,7 @@ test('the first check that fails is reported, and the next check comes later tha
     assert.is(node.delayMs, retryAfterMs)
   }
 
-  assert.equal(heard, [{ ...source, error }])
+  assert.equal(published, [{ ...source, error }])
   assert.equal(node.watch.slowConsumers, [])
 
   await node.check(1, 2, 3)
@@ -242,7 +241,7 @@ test('the first check that fails is reported, and the next check comes later tha
   unsubscribe('quorate:consumers-unknown', listen)
 })
 
-test('after end(), the answer to a check is ignored', async () => {
+test('after close(), the result of a check is ignored', async () => {
   const node = new WatchedNode()
 
   await node.check(1, 2)
@@ -262,7 +261,7 @@ test('a channel that has no method `consumers` is not watched', () => {
   assert.is(new WatchedNode(false).delayMs, null)
 })
 
-const queues: readonly [what: string, beyond: number[], slow: boolean[]][] = [
+const queues: readonly [title: string, excess: number[], slow: boolean[]][] = [
   [
     'a process is slow if its queue has grown at two checks in a row',
     [1, 2, 3, 4],
@@ -288,13 +287,13 @@ const queues: readonly [what: string, beyond: number[], slow: boolean[]][] = [
   ],
 ]
 
-for (const [what, beyond, slow] of queues) {
-  test(what, async () => {
-    assert.equal(await new WatchedNode().check(...beyond), slow)
+for (const [title, excess, slow] of queues) {
+  test(title, async () => {
+    assert.equal(await new WatchedNode().check(...excess), slow)
   })
 }
 
-test('each process is judged separately, and forgotten when it has ended', async () => {
+test('each process is tracked separately, and forgotten when it exits', async () => {
   const node = new WatchedNode()
 
   for (const growth of [1, 2, 3]) {
@@ -325,7 +324,7 @@ test('the warning names the process and its queue, and says what to do', async (
 /**
  * Records a divergence at each of these times. Returns for each of them whether the replica may start over.
  */
-function notedAt(...timesMs: number[]): boolean[] {
+function recordDivergencesAt(...timesMs: number[]): boolean[] {
   let nowMs = 0
   const clock: Clock = { monotonicMs: () => nowMs, wallMs: () => 0, setTimer: () => () => {} }
   const divergences = new Divergences(clock)
@@ -338,12 +337,12 @@ function notedAt(...timesMs: number[]): boolean[] {
 }
 
 test('a replica may not start over after the third divergence within ten minutes', () => {
-  assert.equal(notedAt(0, 1, divergencesWithinMs), [true, true, false])
+  assert.equal(recordDivergencesAt(0, 1, divergencesWithinMs), [true, true, false])
 })
 
 test('divergences that are more than ten minutes old do not count', () => {
   const after = divergencesWithinMs + 1
-  assert.equal(notedAt(0, 1, after, after), [true, true, true, false])
+  assert.equal(recordDivergencesAt(0, 1, after, after), [true, true, true, false])
 })
 
 test.run()

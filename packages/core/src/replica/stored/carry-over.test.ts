@@ -14,7 +14,7 @@ function createMachine(size: z.ZodDefault<z.ZodInt>) {
   return combine({ name: 'whole', version: 1, parts: { part } })
 }
 
-test('after an edit, a setting takes the new default, unless somebody has set a value that is still valid', async () => {
+test('after a machine is edited, a setting takes the new default unless it has an explicit value that is still valid', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   await using replica = await openReplica({
     machine: createMachine(z.int().default(1)),
@@ -22,8 +22,8 @@ test('after an edit, a setting takes the new default, unless somebody has set a 
     voters: [1],
     transport,
   })
-
   await replica.part('part').submit.$settings({ kept: 1, rejected: 50 })
+
   const edited = createMachine(z.int().max(9).default(5))
   const reported: string[] = []
   const replicated = new ReplicatedState(edited)

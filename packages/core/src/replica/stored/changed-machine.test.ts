@@ -32,7 +32,7 @@ const shop = defineMachine({
 })
 const base = { ...shop.definition, version: 1 }
 
-const dearer = defineMachine({
+const withHigherPrice = defineMachine({
   ...base,
   reducers: {
     buy(state) {
@@ -88,7 +88,7 @@ class Group {
 }
 
 /** Returns the message of the error `MachineChanged`. */
-async function rejection(opening: Promise<{ close(): Promise<void> }>): Promise<string> {
+async function expectMachineChanged(opening: Promise<{ close(): Promise<void> }>): Promise<string> {
   const error = await opening.then(
     (replica) => replica.close(),
     (thrown: unknown) => thrown,
@@ -105,7 +105,10 @@ test('after a clean stop, no replica of a young group opens with a changed reduc
   await Promise.all((await group.sellThree()).map((replica) => replica.close()))
 
   for (const nodeid of [1, 2, 3]) {
-    assert.match(await rejection(group.open(nodeid, dearer)), /make the change in version 2/)
+    assert.match(
+      await expectMachineChanged(group.open(nodeid, withHigherPrice)),
+      /make the change in version 2/,
+    )
     await using replica = await group.open(nodeid, shop)
     assert.equal([replica.state.seats, replica.state.cash], [3, 300])
   }
@@ -116,7 +119,7 @@ test('a node-by-node restart stops at the first node, and the others continue', 
   const [first, ...others] = await group.sellThree()
 
   await first.close()
-  await rejection(group.open(1, dearer))
+  await expectMachineChanged(group.open(1, withHigherPrice))
   await others[0]?.submit.buy()
 
   assert.is(await others[1]?.read(({ cash }) => cash), 400)
@@ -142,37 +145,45 @@ test('an idle replica stores its digest, so the check also holds after a crash',
   await waitUntil(() => storedIndex === replica.status.applied, 'the digest is stored')
   group.disk(1).crash()
   await replica.close()
-  await rejection(group.open(1, dearer))
+
+  await expectMachineChanged(group.open(1, withHigherPrice))
 })
 
 test('acceptHistory accepts the change that the error names, and no other', async () => {
   const group = new Group([1])
   await (await group.sellThree())[0].close()
-  const acceptHistory = Number(/--accept-history (\d+)/.exec(await rejection(group.open(1, dearer)))?.[1])
-  await rejection(group.open(1, dearer, { acceptHistory: acceptHistory + 1 }))
+
+  const acceptHistory = Number(
+    /--accept-history (\d+)/.exec(await expectMachineChanged(group.open(1, withHigherPrice)))?.[1],
+  )
+  await expectMachineChanged(group.open(1, withHigherPrice, { acceptHistory: acceptHistory + 1 }))
+
   for (const options of [{ acceptHistory }, {}]) {
-    await using replica = await group.open(1, dearer, options)
+    await using replica = await group.open(1, withHigherPrice, options)
     assert.is(await replica.read(({ cash }) => cash), 240)
   }
 
-  await rejection(group.open(1, shop, { acceptHistory }))
+  await expectMachineChanged(group.open(1, shop, { acceptHistory }))
 })
 
-test('empty nodes get the accepted history, also if a snapshot has results of the old reducer', async () => {
+test('empty nodes get the accepted history, even if a snapshot has results of the old reducer', async () => {
   const group = new Group([1, 2, 3])
   const replicas = await group.sellThree()
   const [first] = replicas
+
   first.admin.tune({ timeouts: { snapshotMs: 1 } })
   await waitUntil(
     () => first.status.stored?.snapshot === first.status.applied,
     'the snapshot has three seats',
   )
+
   first.admin.tune({ timeouts: { snapshotMs: undefined } })
   await first.submit.buy()
   await Promise.all(replicas.map((replica) => replica.close()))
+
   const reopened = await Promise.all([
-    group.open(1, dearer, { acceptHistory: first.status.applied }),
-    ...[2, 3].map((nodeid) => group.open(nodeid, dearer, { storage: undefined })),
+    group.open(1, withHigherPrice, { acceptHistory: first.status.applied }),
+    ...[2, 3].map((nodeid) => group.open(nodeid, withHigherPrice, { storage: undefined })),
   ])
 
   const [chosen] = reopened
@@ -184,14 +195,13 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
     await Promise.all(reopened.map((replica) => replica.read(({ cash }) => cash))),
     [420, 420, 420],
   )
+
   await Promise.all(reopened.map((replica) => replica.close()))
 })
 
 async function changeStoredDigest(disk: MemoryDisk, change: Partial<StoredDigest>): Promise<void> {
   const storage = disk.open()
-
   const { record } = (await storage.load()) as Stored
-
   assert.ok(record.digest)
 
   const digest = { ...record.digest, ...change }
@@ -209,14 +219,17 @@ test('a digest in the format of another release does not keep a replica from ope
   assert.is(replica.state.cash, 300)
 })
 
-test('the error names the versions of Node.js if they differ, which alone is no error', async () => {
+test('the error names differing Node.js versions, but a different version alone is not an error', async () => {
   const group = new Group([1])
 
   await (await group.sellThree())[0].close()
-  assert.not.match(await rejection(group.open(1, dearer)), 'Node.js')
+  assert.not.match(await expectMachineChanged(group.open(1, withHigherPrice)), 'Node.js')
 
   await changeStoredDigest(group.disk(1), { nodeVersion: 'v18.0.0' })
-  assert.match(await rejection(group.open(1, dearer)), `from v18.0.0 to ${process.version}`)
+  assert.match(
+    await expectMachineChanged(group.open(1, withHigherPrice)),
+    `from v18.0.0 to ${process.version}`,
+  )
 
   await (await group.open(1, shop)).close()
 })
@@ -240,7 +253,7 @@ const changes: readonly (readonly [Machine, string])[] = [
 ]
 
 for (const [machine, difference] of changes) {
-  test(`a program that ${difference} does not open the storage, also as a part or as 'previous'`, async () => {
+  test(`a build that ${difference} cannot open the stored data, even as a part or as 'previous'`, async () => {
     const asPart = (part: Machine) => combine({ name: 'all', version: 1, parts: { shop: part } })
     const next = defineMachine({ ...base, version: 2, previous: machine as typeof shop })
 
@@ -259,7 +272,7 @@ for (const [machine, difference] of changes) {
       await replica.ready()
       await replica.close()
 
-      assert.match(await rejection(group.open(1, after)), expected)
+      assert.match(await expectMachineChanged(group.open(1, after)), expected)
     }
   })
 }
@@ -271,10 +284,10 @@ test('the names are also checked if the log has no VIEW entry any more', async (
   await waitUntil(() => (replica.status.stored?.snapshot ?? 0) > 1, 'a snapshot is stored')
   await replica.close()
 
-  assert.match(await rejection(group.open(1, withRefund)), "adds command 'refund'")
+  assert.match(await expectMachineChanged(group.open(1, withRefund)), "adds command 'refund'")
 })
 
-test('a coordinator without storage that has another command is left out, and the group continues', async () => {
+test('a diskless coordinator with an extra command is left out, and the group continues', async () => {
   const group = new Group([1, 2, 3])
   const [first, ...others] = await group.sellThree()
 

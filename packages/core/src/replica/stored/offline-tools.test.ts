@@ -43,7 +43,7 @@ const stored: Stored = {
   entries: ticks(3),
 }
 
-test('a new group takes the whole log as committed, and has no epoch', () => {
+test('a new group treats the whole log as committed, and has no epoch', () => {
   const { owner, record } = newGroup(stored)
 
   assert.equal(owner, stored.owner)
@@ -55,9 +55,8 @@ test('a new group takes the whole log as committed, and has no epoch', () => {
   assert.is.not(record.group?.random, 4)
 })
 
-test('two groups from one storage have different ids', () => {
+test('two groups from the same stored data have different ids', () => {
   const a = newGroup(stored).record
-
   const b = newGroup(stored).record
 
   assert.is.not(a.group?.random, b.group?.random)
@@ -84,7 +83,7 @@ test('a new group can have another name, node, voters and policy', () => {
   assert.equal(record.voters, { nodeids: [4, 6], policy: 'votequorum' })
 })
 
-for (const [options, words] of [
+for (const [options, message] of [
   [{ nodeid: 4 }, /node 4, .* is not among the voters \(1,2,3\)/],
   [{ voters: [1, 3] }, /node 2, .* is not among the voters \(1,3\)/],
   [{ voters: [] }, /voters is empty/],
@@ -92,20 +91,20 @@ for (const [options, words] of [
   [{ policy: 'most' }, /policy must be 'majority' or 'votequorum' \(got most\)/],
   [{ group: '' }, /name is empty/],
 ] as const) {
-  test(`newGroup refuses ${JSON.stringify(options)}`, () => {
-    assert.throws(() => newGroup(stored, options as unknown as NewGroupOptions), words)
+  test(`newGroup rejects ${JSON.stringify(options)}`, () => {
+    assert.throws(() => newGroup(stored, options as unknown as NewGroupOptions), message)
   })
 }
 
-test('newGroup refuses an empty log', () => {
+test('newGroup rejects an empty log', () => {
   assert.throws(() => newGroup({ ...stored, entries: [] }), /there is nothing to start a group with/)
 })
 
 test('upTo removes the entries after an index', () => {
-  const cut = upTo(stored, 1)
+  const truncated = upTo(stored, 1)
 
-  assert.equal(cut.entries, stored.entries.slice(0, 1))
-  assert.equal([cut.record.certain, cut.record.commit], [1, 1])
+  assert.equal(truncated.entries, stored.entries.slice(0, 1))
+  assert.equal([truncated.record.certain, truncated.record.commit], [1, 1])
   assert.equal(upTo(stored, 3), stored)
   assert.throws(() => upTo(stored, 4), /index 4 is beyond the log: its last entry is 3/)
 

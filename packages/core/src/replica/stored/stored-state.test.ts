@@ -1,4 +1,4 @@
-// Opening a replica with a storage: replaying committed entries, and refusing storages that do not fit.
+// Tests opening a replica on stored data: it replays committed entries, and rejects incompatible data.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -41,7 +41,7 @@ const machine = defineMachine({
   },
 })
 
-const network = (): Transport => new MemoryNetwork({ nodes: [1] }).node(1)
+const createTransport = (): Transport => new MemoryNetwork({ nodes: [1] }).node(1)
 
 /** Opens the only replica of a group. Each command becomes an entry. */
 const open = (disk: MemoryDisk, transport: Transport) =>
@@ -57,7 +57,7 @@ const open = (disk: MemoryDisk, transport: Transport) =>
 /** Returns the disk of a closed replica, with this number of committed commands. */
 async function usedDisk(commands: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk()
-  await using replica = await open(disk, network())
+  await using replica = await open(disk, createTransport())
   await Promise.all(Array.from({ length: commands }, () => replica.submit.add(1)))
   return disk
 }
@@ -67,7 +67,7 @@ async function loadedFrom(disk: MemoryDisk): Promise<LoadedState> {
   return loadSnapshot((await disk.open().load()) as Stored)
 }
 
-/** Counts the turns of the event loop that start before `work` ends. */
+/** Counts the turns of the event loop that start before `work` settles. */
 async function turnsDuring(work: Promise<unknown>): Promise<number> {
   let turns = 0
   let ended = false
@@ -75,6 +75,7 @@ async function turnsDuring(work: Promise<unknown>): Promise<number> {
     turns += 1
     if (!ended) setImmediate(count)
   }
+
   setImmediate(count)
   await work
   ended = true
@@ -83,7 +84,7 @@ async function turnsDuring(work: Promise<unknown>): Promise<number> {
 
 test('openReplica applies the committed entries before it joins', async () => {
   const disk = await usedDisk(50)
-  const transport = network()
+  const transport = createTransport()
   let appliedAtJoin = 0
 
   applied = 0
@@ -100,19 +101,19 @@ test('openReplica applies the committed entries before it joins', async () => {
   assert.is(applied, 50)
 })
 
-test('other work gets turns of the event loop while stored entries are applied', async () => {
+test('replaying stored entries does not block the event loop', async () => {
   const stored = await loadedFrom(await usedDisk(200))
 
   // A replay pauses every 50 ms. By this clock, each entry takes 5 ms. The test allows 12 entries between two
   // pauses.
   let nowMs = 0
-  const slow: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 5) }
+  const slowClock: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 5) }
 
-  const turns = await turnsDuring(replay(new ReplicatedState(machine), stored, slow))
+  const turns = await turnsDuring(replay(new ReplicatedState(machine), stored, slowClock))
   assert.ok(turns >= 200 / 12, `${turns} turns`)
 
-  const quick: Clock = { ...systemClock, stopwatchMs: () => 0 }
-  assert.ok((await turnsDuring(replay(new ReplicatedState(machine), stored, quick))) <= 2)
+  const fastClock: Clock = { ...systemClock, stopwatchMs: () => 0 }
+  assert.ok((await turnsDuring(replay(new ReplicatedState(machine), stored, fastClock))) <= 2)
 })
 
 test('a replay applies only committed entries, and takes a digest at each VIEW entry', async () => {
@@ -133,14 +134,14 @@ test('a replay applies only committed entries, and takes a digest at each VIEW e
     entries.slice(0, commit).reduce((sum, { payload }) => sum + payload.length, 0),
   )
 
-  const views = entries.flatMap(({ body }, place) => (body.type === 'view' ? [place + 1] : []))
+  const views = entries.flatMap(({ body }, offset) => (body.type === 'view' ? [offset + 1] : []))
   assert.equal(
     digests.map(({ index }) => index),
     views,
   )
 })
 
-test('the signal ends a replay, and the storage is closed', async () => {
+test('the signal aborts a replay, and the storage is closed', async () => {
   const disk = await usedDisk(50)
   const { signal, abort } = abortable()
   let nowMs = 0
@@ -149,13 +150,21 @@ test('the signal ends a replay, and the storage is closed', async () => {
   applied = 0
   setImmediate(abort)
   const storage = disk.open()
-  const options = { machine, group: 'replay', voters: [1], transport: network(), storage, clock, signal }
+  const options = {
+    machine,
+    group: 'replay',
+    voters: [1],
+    transport: createTransport(),
+    storage,
+    clock,
+    signal,
+  }
   const message = await openReplica(options).then(() => 'opened', String)
   assert.match(message, /signal fired while the stored log was applied/)
   assert.ok(applied < 50, `${applied} commands were applied`)
 
-  await using again = await open(disk, network())
-  assert.is(await again.read(({ value }) => value), 50)
+  await using reopened = await open(disk, createTransport())
+  assert.is(await reopened.read(({ value }) => value), 50)
 })
 
 function abortable(): { readonly signal: AbortSignal; readonly abort: () => void } {
@@ -166,7 +175,7 @@ function abortable(): { readonly signal: AbortSignal; readonly abort: () => void
 test('replayed entries count towards the next snapshot, and their events are not emitted again', async () => {
   const disk = await usedDisk(30)
 
-  await using replica = await open(disk, network())
+  await using replica = await open(disk, createTransport())
   assert.ok((replica.status.stored?.logBytes ?? 0) > 30 * 10)
 
   await replica.ready()
@@ -175,9 +184,9 @@ test('replayed entries count towards the next snapshot, and their events are not
   assert.equal((await events.next()).value?.event, 39)
 })
 
-// A storage serves only the replica that created it.
+// Only the replica that wrote the data may open it.
 
-/** Identifies the replica that opens a storage. */
+/** Identifies the replica that opens a disk. */
 interface Identity {
   readonly group?: string
   readonly nodeid?: number
@@ -197,30 +206,30 @@ async function ownedDisk(): Promise<MemoryDisk> {
   return disk
 }
 
-async function content(disk: MemoryDisk): Promise<Stored | null> {
+async function loadDisk(disk: MemoryDisk): Promise<Stored | null> {
   const storage = disk.open()
   const stored = await storage.load()
   await storage.close()
   return stored
 }
 
-/** Returns code and message of the error with which an opening fails. */
-async function denialOf(opening: Promise<CounterReplica>): Promise<string> {
+/** Returns the code and message of the error that `openReplica` rejects with. */
+async function describeRejection(opening: Promise<CounterReplica>): Promise<string> {
   const error = await opening.catch((thrown: unknown) => thrown)
   assert.instance(error, QuorateError)
   return `${(error as QuorateError).code} ${(error as QuorateError).message}`
 }
 
-test('a storage can be opened again by its replica', async () => {
+test('a replica can reopen its own stored data', async () => {
   const disk = await ownedDisk()
 
-  assert.equal((await content(disk))?.owner, { group: 'owned', nodeid: 1, machine: 'counter' })
+  assert.equal((await loadDisk(disk))?.owner, { group: 'owned', nodeid: 1, machine: 'counter' })
 
   await using replica = await openAs(disk)
   assert.is(await replica.read(({ value }) => value), 5)
 })
 
-/** Returns a storage that loads the content of `disk` with changes. */
+/** Returns a storage backend that loads the content of `disk` with changes. */
 function changed(disk: MemoryDisk, change: (stored: Stored) => Partial<Stored>): Storage {
   const storage = disk.open()
   return {
@@ -233,7 +242,7 @@ function changed(disk: MemoryDisk, change: (stored: Stored) => Partial<Stored>):
   }
 }
 
-const gaps: readonly [what: string, change: (stored: Stored) => Partial<Stored>][] = [
+const gaps: readonly [description: string, change: (stored: Stored) => Partial<Stored>][] = [
   [
     'between its snapshot and its log',
     ({ start, entries }) => ({ start: { ...start, index: 1 }, entries: entries.slice(1) }),
@@ -244,13 +253,13 @@ const gaps: readonly [what: string, change: (stored: Stored) => Partial<Stored>]
   ],
 ]
 
-for (const [what, change] of gaps) {
-  test(`openReplica refuses a storage that lacks entries ${what}`, async () => {
+for (const [description, change] of gaps) {
+  test(`openReplica rejects stored data that lacks entries ${description}`, async () => {
     const disk = await ownedDisk()
     const transport = new MemoryNetwork({ nodes: [1] }).node(1)
     const storage = changed(disk, change)
 
-    const message = await denialOf(
+    const message = await describeRejection(
       openReplica({ machine: counter, group: 'owned', transport, voters: [1], storage }),
     )
 
@@ -258,7 +267,7 @@ for (const [what, change] of gaps) {
   })
 }
 
-const wrongReplicas: readonly [what: string, identity: Identity, expected: string][] = [
+const wrongReplicas: readonly [description: string, identity: Identity, expected: string][] = [
   ['another group', { group: 'other' }, "this is the replica of group 'other'"],
   ['another node', { nodeid: 2 }, 'on node 2'],
   [
@@ -268,23 +277,23 @@ const wrongReplicas: readonly [what: string, identity: Identity, expected: strin
   ],
 ]
 
-for (const [what, identity, expected] of wrongReplicas) {
-  test(`a replica of ${what} cannot open the storage, and does not change it`, async () => {
+for (const [description, identity, expected] of wrongReplicas) {
+  test(`a replica of ${description} cannot open the storage, and does not change it`, async () => {
     const disk = await ownedDisk()
-    const before = await content(disk)
+    const before = await loadDisk(disk)
 
-    const message = await denialOf(openAs(disk, identity))
+    const message = await describeRejection(openAs(disk, identity))
 
     assert.match(
       message,
       /^BadOption openReplica: the storage belongs to the replica of group 'owned' on node 1/,
     )
     assert.ok(message.includes(expected), message)
-    assert.equal(await content(disk), before)
+    assert.equal(await loadDisk(disk), before)
   })
 }
 
-// A program must support the versions in its storage.
+// A build must support the versions in its storage.
 
 const owner = { group: 'versions', nodeid: 1, machine: 'counter' }
 const voters = { nodeids: [1], policy: 'majority' } as const
@@ -323,6 +332,7 @@ async function resultOfOpeningAfter(...writes: StorageWrite[]): Promise<string> 
   const before = disk.open()
   for (const write of writes) before.write(write, () => {})
   await before.close()
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { machine: counter, group: owner.group, transport, voters: [1], storage: disk.open() }
 
@@ -340,18 +350,18 @@ test('openReplica accepts supported versions and an empty log', async () => {
   assert.is(await resultOfOpening(), 'versions')
 })
 
-test('openReplica refuses a newer machine version in an entry that is not committed', async () => {
+test('openReplica rejects a newer machine version in an entry that is not committed', async () => {
   assert.match(
     await resultOfOpening(viewEntry(1, 2)),
     /^VersionTooNew: The stored log has version 2.*Start a newer/,
   )
 })
 
-test('openReplica refuses a newer protocol version in the log', async () => {
+test('openReplica rejects a newer protocol version in the log', async () => {
   assert.match(await resultOfOpening(viewEntry(2, 1)), /^VersionTooNew: .*version 2 of Quorate's protocol/)
 })
 
-test('openReplica refuses a newer protocol version in the snapshot', async () => {
+test('openReplica rejects a newer protocol version in the snapshot', async () => {
   const entry = viewEntry(2, 1)
   const replicated = new ReplicatedState(counter)
 
@@ -366,10 +376,9 @@ test('openReplica refuses a newer protocol version in the snapshot', async () =>
   )
 })
 
-test('openReplica refuses an unknown type of entry that is not committed', async () => {
+test('openReplica rejects an uncommitted entry of an unknown type', async () => {
   const payload = pack([9, 1])
   const view = viewEntry(1, 1)
-
   const unknown = new StoredEntry(payload, chainAfter(view.chain, payload))
 
   assert.match(await resultOfOpening(view, unknown), /^Malformed: .*an entry that this build cannot read/)
