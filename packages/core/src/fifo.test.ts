@@ -8,12 +8,15 @@ import { choiceFrom } from './seeded-random.test-support.ts'
 
 test('items keep their positions, whatever is removed before and after them', () => {
   const choose = choiceFrom(1)
+
   // Each item is its own position.
   const queue = new Fifo<number>(7)
-  let [start, end] = [7, 7]
+  let start = 7
+  let end = 7
   for (let step = 0; step < 1000; step++) {
     for (let count = choose(2000); count > 0; count--) queue.push(end++)
     const position = start + choose(end - start + 1)
+
     if (choose(4) === 0) {
       queue.dropFrom(position)
       end = position
@@ -21,6 +24,7 @@ test('items keep their positions, whatever is removed before and after them', ()
       queue.dropBefore(position)
       start = position
     }
+
     const items = Array.from({ length: end - start }, (_, place) => start + place)
     assert.equal([queue.start, queue.end, queue.length, queue.last], [start, end, items.length, items.at(-1)])
     assert.equal(queue.slice(start - 1, start + 3), items.slice(0, 3))
@@ -28,6 +32,7 @@ test('items keep their positions, whatever is removed before and after them', ()
     for (const each of items.slice(-3)) assert.is(queue.at(each), each)
     for (const outside of [start - 1, end]) assert.throws(() => queue.at(outside), RangeError)
     assert.is(queue.shift(), items[0])
+
     if (start < end) start += 1
   }
 })

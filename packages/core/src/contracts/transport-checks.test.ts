@@ -42,7 +42,9 @@ const both = [one, two]
 const alone = view('membership', 4, [one])
 const joined = view('membership', 4, both)
 const next = view('ring', 8, both)
-const [a, b, c] = [message(one, 'a'), message(one, 'b'), message(one, 'c')]
+const a = message(one, 'a')
+const b = message(one, 'b')
+const c = message(one, 'c')
 const reply = message(two, 'reply')
 
 function assertFound(logs: readonly MemberLog[], expected: RegExp): void {
@@ -175,6 +177,7 @@ test('a message that is sent after a gap must wait for the next ring', () => {
 
 test("a gap must not hide a member's own messages", () => {
   const receiver = settledLog(two, [], a, next)
+
   assertClean(settledLog(one, ['a'], down), receiver)
   assertFound([settledLog(one, ['a'], next), receiver], /missed its own message/)
   assertFound([settledLog(one, ['a'], next, a), receiver], /missed its own message/)
@@ -231,6 +234,7 @@ test('after a merge, a member may miss the first messages of a sender, but no la
 
 test('a member that joins must deliver exactly the messages after its view', () => {
   const sender = log(one, ['a', 'b', 'c'], alone, a, joined, b, c, reply)
+
   assertClean(sender, log(two, ['reply'], joined, b, c, reply))
   assertFound([sender, log(two, ['reply'], joined, b, reply)], /missed 1\/10 c/)
   assertFound([sender, log(two, ['reply'], joined, a, b, c, reply)], /delivered 1\/10 a.* in the view/)

@@ -5,10 +5,12 @@ import { voteLockContract } from './vote-lock.ts'
 test('the contract detects a lock that gives the vote to several processes at once', async () => {
   const faulty = { take: async () => ({ release: async () => {} }) }
   const contract = voteLockContract(faulty, 'faulty')
+
   const error = await contract
     .find(({ name }) => name.startsWith('several waiting processes'))
     ?.run()
     .catch((reason: Error) => reason)
+
   match(`${error}`, /AssertionError/)
 })
 

@@ -18,6 +18,7 @@ import { MemoryVoteLock } from './memory-vote-lock.ts'
 function cluster(count: number, quorum: 'before' | 'after'): ContractCluster {
   const nodes = Array.from({ length: count }, (_, index) => index + 1)
   const network = new MemoryNetwork({ nodes, quorum, mergeLoss: 2, queueMessagesMax: 64 })
+
   return {
     nodes,
     join: (nodeid, group) => joinAsContractMember(network.node(nodeid), group),
@@ -65,17 +66,23 @@ const disk = suite('in-memory disk')
 
 disk('a disk refuses a second storage until the first is closed', async () => {
   const memory = new MemoryDisk()
+
   const first = memory.open()
   assert.throws(() => memory.open(), /in use/)
+
   await first.close()
   assert.throws(() => first.write({}, () => {}), /closed/)
+
   await memory.open().close()
 })
 
 disk('a write that would leave a gap in the log fails, and changes nothing', async () => {
   const opened = new MemoryDisk().open()
+
   const error = await new Promise<Error | undefined>((done) => opened.write({ truncate: 3 }, done))
+
   assert.match(String(error), /truncate must be an index of the log, 0 to 0 \(got 3\)/)
+
   await opened.close()
 })
 

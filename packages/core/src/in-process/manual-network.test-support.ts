@@ -47,6 +47,7 @@ export function loggedMember(channel: Channel, events: TransportEvent[]): Logged
     eventsBeforeSend.push(events.length)
     return true
   }
+
   return { channel, self: channel.self, events, sent, eventsBeforeSend, say }
 }
 

@@ -38,6 +38,7 @@ class RandomRun {
     this.#choose = choiceFrom(seed)
     this.#nodes = Array.from({ length: 2 + this.#choose(3) }, (_, index) => index + 1)
     this.aborts = this.#choose(4) === 0
+
     this.#network = manualNetwork(this.#nodes, {
       choose: this.#choose,
       quorum: this.#choose(2) === 0 ? 'before' : 'after',
@@ -52,6 +53,7 @@ class RandomRun {
       await this.#operate()
       await nextTurn()
     }
+
     for (const nodeid of this.#down) this.#network.restartNode(nodeid)
     for (const nodeid of this.#nodes) this.#network.release(nodeid)
     this.#network.heal()
@@ -86,6 +88,7 @@ class RandomRun {
       .map(({ self }) => memberKey(self))
       .sort()
       .join()
+
     return living.flatMap(({ self, events }) => {
       const view = events.findLast((event) => event.type === 'view')
       const seen = view?.members.map(memberKey).sort().join()
@@ -134,8 +137,9 @@ class RandomRun {
 
   #crashOrRestart(): void {
     const nodeid = this.#node()
-    if (this.#down.delete(nodeid)) this.#network.restartNode(nodeid)
-    else {
+    if (this.#down.delete(nodeid)) {
+      this.#network.restartNode(nodeid)
+    } else {
       this.#network.crashNode(nodeid)
       this.#down.add(nodeid)
       this.broken.add(nodeid)
@@ -180,18 +184,25 @@ test('random runs keep the guarantees of the transport port', async () => {
     seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
   for (const seed of seeds) {
     const run = await playRun(seed)
+
     if (seedAlone !== undefined) console.log(run.transcript().join('\n'))
+
     const found = [
       ...logViolations(run.members, { hasHiddenRings: run.aborts }),
       ...run.ownMissing(),
       ...run.apartAtTheEnd(),
     ]
+
     assert.equal(found, [], `Seed ${seed}`)
   }
 })
 
 test('equal seeds give equal events, and different seeds different ones', async () => {
-  const [first, again, other] = [await playRun(7), await playRun(7), await playRun(8)]
+  const first = await playRun(7)
+  const again = await playRun(7)
+
+  const other = await playRun(8)
+
   assert.equal(first.transcript(), again.transcript())
   assert.not.equal(first.transcript(), other.transcript())
 })

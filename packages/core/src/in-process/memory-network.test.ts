@@ -25,30 +25,36 @@ async function three(options = {}): Promise<[MemoryNetwork, ...Three]> {
 
 test('every node knows the ids of all configured nodes, including nodes that are down', async () => {
   const network = manualNetwork([3, 1, 2])
+
   network.crashNode(1)
+
   assert.equal(await network.node(3).configuredNodes?.(), [1, 2, 3])
   assert.is(await network.node(3).nodeid(), 3)
 })
 
 test('a message that has reached no other node is delivered only to its sender, before the next view', async () => {
   const [network, a, b, c] = await three()
+
   network.withhold(2)
   network.withhold(3)
   a.say('lost')
   network.drain()
   network.partition([[1], [2, 3]])
   network.drain()
+
   assert.equal(orderedEvents(a), ['lost', 'members [1]', 'ring [1]'])
   for (const member of [b, c]) assert.equal(orderedEvents(member), ['members [2,3]', 'ring [2,3]'])
 })
 
 test('nodes that move to a new ring together exchange the messages that one of them received', async () => {
   const [network, a, b, c] = await three()
+
   network.withhold(3)
   a.say('seen by 2')
   network.drain()
   network.partition([[1], [2, 3]])
   network.drain()
+
   for (const member of [b, c]) {
     assert.equal(orderedEvents(member), ['seen by 2', 'members [2,3]', 'ring [2,3]'])
   }
@@ -58,6 +64,7 @@ test('nodes that move to a new ring together exchange the messages that one of t
 
 test('after a gap, a received message is delivered if its sender moves to the same new ring', async () => {
   const [network, a, b, c] = await three()
+
   network.withhold(2, [1])
   network.withhold(3, [1])
   a.say('the gap')
@@ -66,6 +73,7 @@ test('after a gap, a received message is delivered if its sender moves to the sa
   network.drain()
   assert.equal(orderedEvents(a), ['the gap', 'after the gap'])
   assert.equal(orderedEvents(c), [], 'nothing is delivered after the gap while the ring lasts')
+
   network.partition([[1], [2, 3]])
   network.drain()
   for (const member of [b, c]) {
@@ -75,6 +83,7 @@ test('after a gap, a received message is delivered if its sender moves to the sa
 
 test('after a gap, a received message is not delivered if its sender moves to another ring', async () => {
   const [network, a, b, c] = await three()
+
   network.withhold(2, [1])
   network.withhold(3, [1])
   a.say('the gap')
@@ -85,6 +94,7 @@ test('after a gap, a received message is not delivered if its sender moves to an
   network.drain()
   network.partition([[1], [2], [3]])
   network.drain()
+
   assert.equal(orderedEvents(a), ['the gap', 'from 3, after the gap', 'members [1]', 'ring [1]'])
   assert.equal(orderedEvents(b), ['members [2]', 'ring [2]'])
   assert.equal(orderedEvents(c), ['from 3, after the gap', 'members [3]', 'ring [3]'])
@@ -92,6 +102,7 @@ test('after a gap, a received message is not delivered if its sender moves to an
 
 test('a message is lost if the only node that had it has left the ring', async () => {
   const [network, a, b] = await three()
+
   network.withhold(2)
   network.withhold(3)
   a.say('gone with 1')
@@ -99,35 +110,42 @@ test('a message is lost if the only node that had it has left the ring', async (
   network.reform([1])
   network.release(2)
   network.drain()
+
   assert.equal(orderedEvents(a), ['gone with 1', 'members [1]', 'ring [1]'])
   assert.equal(orderedEvents(b), [], 'node 2 has not noticed that node 1 is gone')
 })
 
 test('a ring change ends `withhold`', async () => {
   const [network, a, b] = await three()
+
   network.withhold(2)
   network.reform([1, 2, 3])
   a.say('heard')
   network.drain()
+
   assert.equal(orderedEvents(b), ['ring [1,2,3]', 'heard'])
 })
 
 test('messages that a dying daemon had queued are lost and take no room in the new queue', async () => {
   const [network, , b] = await three({ queueMessagesMax: 1 })
+
   b.say('gone')
   network.crashNode(2)
   network.restartNode(2)
   network.drain()
   assert.ok(b.say('accepted'))
+
   network.drain()
   assert.equal(orderedEvents(b), ['down', 'up', 'members [1,2,3]', 'accepted'])
 })
 
 test('a message that is accepted in one view can be ordered and delivered in the next', async () => {
   const [network, a, b] = await three()
+
   a.say('accepted before the partition')
   network.partition([[1, 2], [3]])
   network.drain()
+
   for (const member of [a, b]) {
     assert.equal(orderedEvents(member), ['members [1,2]', 'ring [1,2]', 'accepted before the partition'])
   }
@@ -135,12 +153,14 @@ test('a message that is accepted in one view can be ordered and delivered in the
 
 test('at a merge, the first messages that a sender has queued do not reach nodes from other rings', async () => {
   const [network, a, b, c] = await three({ mergeLoss: 2 })
+
   network.partition([[1], [2, 3]])
   network.drain()
   for (const text of ['first', 'second', 'third']) c.say(text)
   network.heal()
   c.say('fourth')
   network.drain()
+
   assert.equal(orderedEvents(a).slice(-2), ['third', 'fourth'])
   assert.not(orderedEvents(a).includes('second'))
   for (const member of [b, c]) {
@@ -150,8 +170,10 @@ test('at a merge, the first messages that a sender has queued do not reach nodes
 
 test("a new ring of the same members causes one view, with cause 'ring'", async () => {
   const [network, a, b, c] = await three()
+
   network.reform([1, 2, 3])
   network.drain()
+
   for (const member of [a, b, c]) assert.equal(orderedEvents(member), ['ring [1,2,3]'])
 })
 
@@ -160,6 +182,7 @@ test("a new ring of the same members causes one view, with cause 'ring'", async 
 
 test('members do not notice a partition if the syncs of both sides and the first sync after the merge are aborted', async () => {
   const [network, a, b] = await three()
+
   network.withhold(2)
   network.withhold(3)
   a.say('missed by 2 and 3')
@@ -169,24 +192,29 @@ test('members do not notice a partition if the syncs of both sides and the first
   network.reform([1, 2, 3], { aborted: true })
   network.reform([1, 2, 3])
   network.drain()
+
   assert.equal(orderedEvents(a), ['missed by 2 and 3', 'ring [1,2,3]'])
   assert.equal(orderedEvents(b), ['ring [1,2,3]'])
 })
 
 test('members notice a partition if the merged ring completes its sync, even if neither side did', async () => {
   const [network, a] = await three()
+
   network.reform([1], { aborted: true })
   network.reform([2, 3], { aborted: true })
   network.reform([1, 2, 3])
   network.drain()
+
   assert.equal(orderedEvents(a), ['members [1]', 'members [1,2,3]', 'ring [1,2,3]'])
 })
 
 test("a quorum notification that comes after its ring's view is a separate event", async () => {
   const [network, a] = await three({ quorum: 'after' })
+
   network.partition([[1], [2, 3]])
   network.drain()
   assert.equal(allEvents(a), ['members [1]', 'ring [1]', 'quorum false'])
+
   const [old, ring, quorum] = a.events
   assert.equal(old?.type === 'view' && old.quorate, null, 'quorum is unknown while the ring changes')
   assert.equal(ring?.type === 'view' && ring.quorate, null)
@@ -195,8 +223,10 @@ test("a quorum notification that comes after its ring's view is a separate event
 
 test("a quorum notification that comes before its ring's view becomes part of that view", async () => {
   const [network, a] = await three({ quorum: 'before' })
+
   network.partition([[1], [2, 3]])
   network.drain()
+
   assert.equal(allEvents(a), ['members [1]', 'ring [1]'])
   assert.equal(
     a.events.map((event) => event.type === 'view' && event.quorate),
@@ -206,8 +236,10 @@ test("a quorum notification that comes before its ring's view becomes part of th
 
 test('a ring is quorate if it has the majority of the configured votes', async () => {
   const [network, a, b] = await three({ votes: { 1: 3 }, quorum: 'after' })
+
   network.partition([[1], [2, 3]])
   network.drain()
+
   assert.ok(allEvents(a).includes('quorum true'))
   assert.ok(allEvents(b).includes('quorum false'))
 })
@@ -215,30 +247,38 @@ test('a ring is quorate if it has the majority of the configured votes', async (
 test('a ring with half of the votes is not quorate', async () => {
   const network = manualNetwork([1, 2], { quorum: 'after' })
   const [a] = await joinAll(network, [1, 2])
+
   network.partition([[1], [2]])
   network.drain()
+
   assert.ok(a !== undefined && allEvents(a).includes('quorum false'))
 })
 
 test('ring ids never repeat, even if a node restarts alone', async () => {
   const network = manualNetwork([1])
+
   const [a] = await joinAll(network, [1])
   assert.ok(a !== undefined)
+
   for (let round = 0; round < 3; round++) {
     network.crashNode(1)
     network.restartNode(1)
     network.drain()
   }
+
   const rings = a.events.flatMap((event) => (event.type === 'view' ? [event.ring.seq] : []))
   assert.is(new Set(rings).size, rings.length)
 })
 
 test('unread events are lost when the daemon dies, but a lost `drain` event is sent again', async () => {
   const [network, , b] = await three({ queueMessagesMax: 1 })
+
   b.say('never heard')
   assert.is(b.say('refused'), false)
+
   network.step()
   assert.equal(b.events, [], 'its own message and the drain are in flight')
+
   network.crashNode(2)
   network.restartNode(2)
   network.drain()
@@ -249,6 +289,7 @@ test('`join` fails if the daemon is down or dies during the join', async () => {
   const network = manualNetwork([1, 2])
   const joining = network.node(1).join('group', () => {})
   network.crashNode(1)
+
   for (const refused of [joining, network.node(1).join('group', () => {})]) {
     const message = await refused.then(
       () => 'joined',
@@ -260,10 +301,12 @@ test('`join` fails if the daemon is down or dies during the join', async () => {
 
 test('a process that closes its channel while it rejoins the group does not remain a member', async () => {
   const [network, a, b] = await three()
+
   network.crashNode(2)
   network.restartNode(2)
   await b.channel.close()
   network.drain()
+
   const last = a.events.findLast((event) => event.type === 'view')
   assert.equal(last?.type === 'view' && last.members.map(({ nodeid }) => nodeid), [1, 3])
 })
@@ -278,10 +321,12 @@ test('a listener is not called while its process calls the channel or handles an
     network.drain()
     trace.push(`end ${event.type}`)
   }
+
   const joining = network.node(1).join('group', listener)
   network.drain()
   channel = await joining
   assert.equal(trace, [], 'no event before the join is fulfilled')
+
   network.drain()
   assert.equal(trace, ['begin view', 'end view', 'begin message', 'end message'])
 })
@@ -293,22 +338,26 @@ test('a listener that closes its channel receives nothing more, not even events 
     seen.push(type)
     if (type === 'message') void channel.close()
   })
+
   network.drain()
   const channel = await joining
   for (const byte of [1, 2, 3]) channel.send(Uint8Array.of(byte))
   network.drain()
+
   assert.equal(seen, ['view', 'message'])
 })
 
 test('each receiver gets its own copy of a message', async () => {
   const [network, a, b, c] = await three()
   const bytes = Buffer.from('mine')
+
   a.channel.send(bytes)
   bytes.fill(0)
   network.drain()
   const received = [a, b, c].map(({ events }) => events.find((event) => event.type === 'message')?.bytes)
   received[0]?.fill(1)
   assert.equal(Buffer.from(received[1] ?? []).toString(), 'mine')
+
   received[1]?.fill(2)
   assert.equal(Buffer.from(received[2] ?? []).toString(), 'mine')
   assert.is(new Set(received.map((it) => it?.buffer)).size, 3, 'no memory is shared')
@@ -322,16 +371,21 @@ test('an error that a listener throws becomes an uncaught exception, and the eve
     seen.push(event.type)
     if (event.type === 'view') throw new Error('the listener is broken')
   })
+
   channel.send(Uint8Array.of(1))
+
   assert.match(String(await thrown), /the listener is broken/)
+
   await waitUntil(() => seen.includes('message'))
 })
 
 test('each process of a node is a separate member', async () => {
   const network = manualNetwork([1])
   const first = await joinLogged(network, 1)
+
   const second = await joinLogged(network, 1)
   assert.not.equal(first.self, second.self)
+
   second.say('hello')
   network.drain()
   assert.equal(orderedEvents(first), ['members [1]', 'members [1,1]', 'hello'])
@@ -343,8 +397,10 @@ function refused(call: () => unknown, message: RegExp): void {
 
 test('after `killProcess`, the code of the process still runs, but can send nothing', async () => {
   const [network, a, b] = await three()
+
   network.killProcess(a.channel.self)
   assert.is(a.channel.send(new Uint8Array(1)), false)
+
   network.drain()
   assert.equal(orderedEvents(b), ['members [2,3]'])
 })
@@ -409,6 +465,7 @@ function errorOf(options: unknown): QuorateError {
 for (const [what, options, message] of refusals) {
   test(`MemoryNetwork refuses ${what}`, () => {
     const error = errorOf({ nodes: [1], ...options })
+
     assert.instance(error, QuorateError)
     assert.is(error.code, 'BadOption')
     assert.match(error.message, message)

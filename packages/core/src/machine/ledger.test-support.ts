@@ -14,6 +14,7 @@ export interface Item {
 }
 
 export const frozenItem: Item = Object.freeze({ n: 0 })
+
 /** The context that the command `keep` got last. */
 export let kept: Context | null = null
 

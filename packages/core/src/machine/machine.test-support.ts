@@ -20,13 +20,16 @@ export function process(nodeid: number, life: number = nodeid, role: Role = 'vot
 
 export interface ViewParts {
   readonly participants: readonly Participant[]
+
   /** Members of the view that do not take part in the epoch. */
   readonly bystanders?: readonly Participant[]
+
   readonly left?: readonly Departed<Process>[]
   readonly timeMs?: number
   readonly clocks?: readonly VoterClock[]
   readonly version?: number
   readonly guard?: boolean
+
   /** Ballot number of the group's last forced round. */
   readonly generation?: number
 }

@@ -59,8 +59,11 @@ export class TestGroup<State = unknown> {
 
   #restoreCopy(): ReplicatedState<State> {
     const copy = new ReplicatedState(this.#machine)
+
     copy.restore(this.replicated.snapshot())
+
     is(copy.digest(), this.replicated.digest())
+
     return copy
   }
 }

@@ -14,6 +14,7 @@ export function testRule(
   scenario: (State: typeof ReplicatedState) => void,
 ): void {
   test(name, () => scenario(ReplicatedState))
+
   test(`… which fails with the seeded fault '${fault}'`, async () => {
     const faulty = await importFaulty(fault, 'machine/state/replicated-state.ts')
     await assertNoticed(fault, () => scenario(faulty.ReplicatedState))

@@ -50,17 +50,21 @@ test('a chain has 53 bits, and depends on each bit of the previous chain', () =>
 
 test('appending the same entry to different chains gives different chains', () => {
   const after = new Set<number>()
+
   for (let i = 0; i < 20_000; i++) after.add(chainAfter((i * 2 ** 20) as Chain, payload('entry')))
+
   assert.is(after.size, 20_000)
 })
 
 test('entries with equal payloads have different chains', () => {
   const seen = new Set<Chain>()
   let chain = emptyChain
+
   for (let i = 0; i < 20_000; i++) {
     chain = chainAfter(chain, payload(`${i % 3}`))
     seen.add(chain)
   }
+
   assert.is(seen.size, 20_000)
 })
 

@@ -23,6 +23,7 @@ for (const [what, group, message] of refusals) {
       assert.instance(error, QuorateError)
       assert.is((error as QuorateError).code, 'BadOption')
       assert.match((error as QuorateError).message, message)
+
       return
     }
     assert.unreachable('it was accepted')

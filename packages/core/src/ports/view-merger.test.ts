@@ -47,6 +47,7 @@ function joined(): Reports {
 
 test('the first view waits for the ring', () => {
   const reports = new Reports()
+
   is(reports.group([member(1)], member(1)), undefined)
   is(reports.group([member(2), member(1)], member(2)), undefined)
   equal(reports.ring(ring(1), [2, 1]), {
@@ -62,9 +63,11 @@ test('the first view waits for the ring', () => {
 
 test('the first view waits for our own join, even if rings are reported earlier', () => {
   const reports = new Reports()
+
   is(reports.ring(ring(1), [1, 2]), undefined)
   is(reports.ring(ring(2), [1, 2]), undefined)
   is(reports.quorum(true, ring(2)), undefined)
+
   const first = reports.group([member(1)], member(1))
   equal(
     [first?.members, first?.ring, first?.cause, first?.quorate],
@@ -95,7 +98,9 @@ test('a new ring of the same members causes a view, because messages may have be
 
 test('members are sorted by node id, then by process id, as numbers', () => {
   const members = [member(10, 5), member(9, 100), member(9, 20), member(2, 7)]
+
   const view = joined().nodes(members, member(10, 5))
+
   equal(view?.members, [member(2, 7), member(9, 20), member(9, 100), member(10, 5)])
 })
 
@@ -106,35 +111,45 @@ test('the members of a view have only a node id and a process id, even if more w
 
 test('a member whose node is not in the ring is a ghost and appears in no view', () => {
   const reports = joined()
+
   const lost = reports.ring(ring(2), [1])
   equal([lost?.members, lost?.left], [[member(1)], [{ ...member(2), reason: 'node-lost' }]])
+
   const view = reports.group([member(1), member(2), member(1, 11)], member(1, 11))
   equal(view?.members, [member(1), member(1, 11)])
 })
 
 test('the first view has no ghosts, even if the ring was known before our own join', () => {
   const reports = new Reports()
+
   reports.ring(ring(1), [1, 2])
+
   const first = reports.group([member(1), member(2), member(3)], member(1))
   equal(first?.members, [member(1), member(2)])
 })
 
 test('a ghost stays hidden when other processes of its node return', () => {
   const reports = joined()
+
   reports.ring(ring(2), [1])
+
   const view = reports.nodes([member(1), member(2), member(2, 21)], member(2, 21))
   equal(view?.members, [member(1), member(2, 21)])
 })
 
 test('a ghost becomes a member again when its node returns to the ring, although CPG does not report it as joined', () => {
   const reports = joined()
+
   reports.ring(ring(2), [1])
+
   equal(reports.ring(ring(3), [1, 2])?.members, [member(1), member(2)])
 })
 
 test('a ghost that is reported as joined is a member again', () => {
   const reports = joined()
+
   reports.ring(ring(2), [1])
+
   equal(reports.nodes([member(1), member(2)], member(2))?.members, [member(1), member(2)])
 })
 
@@ -145,6 +160,7 @@ test('a member whose node is about to join the ring is not a ghost', () => {
 
 test('a quorum report on the ring in force is delivered once', () => {
   const reports = joined()
+
   equal(reports.quorum(true, ring(1)), { type: 'quorum', ring: ring(1), quorate: true })
   is(reports.quorum(true, ring(1)), undefined)
   equal(reports.quorum(false, ring(1)), { type: 'quorum', ring: ring(1), quorate: false })
@@ -152,6 +168,7 @@ test('a quorum report on the ring in force is delivered once', () => {
 
 test('a quorum report on a later ring is delivered in the view of that ring', () => {
   const reports = joined()
+
   is(reports.quorum(true, ring(2)), undefined)
   is(reports.ring(ring(2), [1, 2])?.quorate, true)
   is(reports.quorum(true, ring(2)), undefined)
@@ -167,13 +184,17 @@ test('a quorum report counts only for the ring with the same node id and sequenc
 
 test('a later view of the same ring repeats the quorum report', () => {
   const reports = joined()
+
   reports.quorum(true, ring(1))
+
   is(reports.group([member(1)], member(2))?.quorate, true)
 })
 
 test('while the ring changes, quorum is unknown', () => {
   const reports = joined()
+
   reports.quorum(true, ring(1))
+
   is(reports.nodes([member(1)], member(2))?.quorate, null)
   is(reports.quorum(false, ring(1)), undefined)
   is(reports.ring(ring(2), [1])?.quorate, null)

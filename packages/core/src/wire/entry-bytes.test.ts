@@ -13,31 +13,39 @@ for (const [type, body] of Object.entries(bodies)) {
 
   test(`a ${type} body that is truncated or followed by other bytes is refused`, () => {
     const bytes = encodeBody(body)
+
     for (let length = 0; length < bytes.length; length++) {
       // `decodeBody` does not parse the commands, but checks that there is at least one byte for each. The
       // sample has 3 commands in 4 bytes, so a missing last byte is not noticed.
       if (type === 'commands' && length >= bytes.length - 1) continue
       assert.is(decodeBody(bytes.subarray(0, length)), undefined)
     }
+
     if (type !== 'commands') assert.is(decodeBody(Uint8Array.of(...bytes, 0)), undefined)
   })
 }
 
 test('the encoding of a body does not depend on what was encoded before', () => {
   const first = Object.values(bodies).map(encodeBody)
+
   const second = Object.values(bodies).reverse().map(encodeBody).reverse()
+
   assert.equal(second, first)
 })
 
 test('decoded commands refer to the received bytes, without a copy', () => {
   const bytes = encodeBody(bodies.commands)
+
   const body = decodeBody(bytes)
+
   assert.ok(body?.type === 'commands' && body.commands.buffer === bytes.buffer)
 })
 
 test('a body with more commands than bytes is refused, and so is one without commands', () => {
   const body = bodies.commands as CommandsBody
+
   const { length } = body.commands
+
   assert.ok(decodeBody(encodeBody({ ...body, count: length })))
   assert.is(decodeBody(encodeBody({ ...body, count: length + 1 })), undefined)
   assert.throws(() => encodeBody({ ...body, count: 0 }), /from 1 to/)

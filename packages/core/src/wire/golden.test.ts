@@ -16,18 +16,23 @@ const folder = new URL('./golden/', import.meta.url)
 /** Reads a golden file. If it is missing, the error contains the line that belongs in it. */
 function golden(name: string, encoded: Uint8Array): Uint8Array {
   const file = new URL(`${name}.hex`, folder)
+
   const hex = Buffer.from(encoded).toString('hex')
+
   assert.ok(
     existsSync(file),
     `golden/${name}.hex is missing. Check this line against the format, then create the file with it:\n${hex}`,
   )
+
   return Uint8Array.from(Buffer.from(readFileSync(file, 'utf8').trim(), 'hex'))
 }
 
 for (const [name, message] of Object.entries(samples)) {
   test(`${name} is encoded as in its golden file`, () => {
     const encoded = encodeMessage(sender, message)
+
     const bytes = golden(name, encoded)
+
     assert.is(Buffer.from(encoded).toString('hex'), Buffer.from(bytes).toString('hex'))
     assert.equal(decodeMessage(bytes), { ok: true, ...sender, message })
   })
@@ -36,7 +41,9 @@ for (const [name, message] of Object.entries(samples)) {
 for (const [type, body] of Object.entries(bodies)) {
   test(`a log entry of type ${type} is encoded as in its golden file`, () => {
     const encoded = encodeBody(body)
+
     const bytes = golden(`body-${type}`, encoded)
+
     assert.is(Buffer.from(encoded).toString('hex'), Buffer.from(bytes).toString('hex'))
     assert.equal(decodeBody(bytes), body)
   })
@@ -44,7 +51,9 @@ for (const [type, body] of Object.entries(bodies)) {
 
 test('every golden file has a sample', () => {
   const expected = [...Object.keys(samples), ...Object.keys(bodies).map((type) => `body-${type}`)]
+
   const files = readdirSync(folder).filter((file) => file.endsWith('.hex'))
+
   assert.equal(files.sort(), expected.map((name) => `${name}.hex`).sort())
 })
 

@@ -29,7 +29,9 @@ test('a message can start at any offset of its buffer', () => {
   for (const message of Object.values(samples)) {
     const bytes = encodeMessage(sender, message)
     const within = new Uint8Array(bytes.length + 8)
+
     within.set(bytes, 5)
+
     const decoded = decodeMessage(within.subarray(5, 5 + bytes.length))
     assert.equal(decoded, { ok: true, ...sender, message })
   }
@@ -38,10 +40,12 @@ test('a message can start at any offset of its buffer', () => {
 test('payload, commands and snapshot chunks refer to the received bytes, without a copy', () => {
   const inReceived = (bytes: Uint8Array, part: Uint8Array): boolean => part.buffer === bytes.buffer
   const proposed = encodeMessage(sender, samples['propose-commands'] as Propose)
+
   const propose = decodeMessage(proposed)
   assert.ok(propose.ok && propose.message.type === 'propose' && propose.message.body.type === 'commands')
   assert.ok(inReceived(proposed, propose.message.payload))
   assert.ok(inReceived(proposed, propose.message.body.commands))
+
   const offered = encodeMessage(sender, samples['snapshot'] as SnapshotMessage)
   const snapshot = decodeMessage(offered)
   assert.ok(snapshot.ok && snapshot.message.type === 'snapshot')
@@ -51,12 +55,15 @@ test('payload, commands and snapshot chunks refer to the received bytes, without
 test('encoding another message does not change bytes encoded before', () => {
   const bytes = encodeMessage(sender, samples['promise'] as Ack)
   const before = Uint8Array.from(bytes)
+
   for (const message of Object.values(samples)) encodeMessage(sender, message)
+
   assert.equal(bytes, before)
 })
 
 test('encoding throws for a number that no peer would accept', () => {
   const ack = samples['ack'] as Ack
+
   for (const index of [1.5, -1, Number.NaN, 2 ** 53, Number.POSITIVE_INFINITY]) {
     assert.throws(() => encodeMessage(sender, { ...ack, index }), /must be an integer from 0 to/)
   }
@@ -85,6 +92,7 @@ function replaced(name: string, place: number, value: unknown): Uint8Array {
 
 test('bytes shorter than a header, or with other magic bytes, are foreign', () => {
   const bytes = encoded('ack')
+
   for (let length = 0; length < headerBytes; length++) {
     assert.is(faultOf(bytes.subarray(0, length)), 'foreign')
   }
@@ -131,6 +139,7 @@ test('a message that lacks a field, or has bytes after the fields, is damaged', 
   const withRawBytes = /^(propose|entries|snapshot)/
   for (const name of Object.keys(samples)) {
     assert.is(faultOf(altered(name, (fields) => fields.slice(0, -1))), 'damaged', name)
+
     if (withRawBytes.test(name)) continue
     const bytes = encoded(name)
     assert.is(faultOf(withRest(bytes, Uint8Array.of(...bytes.subarray(headerBytes), 0))), 'damaged', name)
@@ -189,7 +198,9 @@ test('a CHUNK with bytes after its last entry is damaged', () => {
 
 test('a PROPOSE that contains a VIEW entry is damaged', () => {
   const tick = encoded('propose-tick')
+
   const propose = (body: EntryBody): Uint8Array => withRest(tick, pack(fieldsOf(tick), encodeBody(body)))
+
   assert.is(faultOf(propose(bodies.commands)), 'none')
   assert.is(faultOf(propose(bodies.view)), 'damaged')
 })
@@ -197,7 +208,9 @@ test('a PROPOSE that contains a VIEW entry is damaged', () => {
 test('-0 is decoded as 0, so that equal messages have equal bytes', () => {
   const float64 = (bits: string): Buffer => Buffer.from(`cb${bits}`, 'hex')
   const bytes = Buffer.from(replaced('ack', 1, 1.5))
+
   float64('8000000000000000').copy(bytes, bytes.indexOf(float64('3ff8000000000000')))
+
   const decoded = decodeMessage(repairChecksum(bytes))
   assert.ok(decoded.ok && decoded.message.type === 'ack')
   assert.ok(Object.is(decoded.message.index, 0))
@@ -232,11 +245,14 @@ function mutated(): Uint8Array {
 /** Decodes `bytes`. If they are a message, checks that it survives encoding and decoding. */
 function checked(bytes: Uint8Array): UnreadableReason | 'message' {
   const decoded = decodeMessage(bytes)
+
   if (!decoded.ok) return decoded.reason
+
   const once = encodeMessage(decoded, decoded.message)
   const again = decodeMessage(once)
   assert.ok(again.ok)
   assert.is(Buffer.compare(encodeMessage(again, again.message), once), 0)
+
   return 'message'
 }
 
@@ -249,10 +265,12 @@ function memoryBytes(): number {
 test('decoding mutated messages never throws, and takes a bounded amount of memory', () => {
   const seen = { message: 0, foreign: 0, damaged: 0, version: 0, kind: 0 }
   const before = memoryBytes()
+
   for (let run = 0; run < runs; run++) {
     seen[checked(mutated())] += 1
     if (run % 10_000 === 0) assert.ok(memoryBytes() - before < memoryBytesMax)
   }
+
   for (const [outcome, count] of Object.entries(seen)) assert.ok(count > runs / 1000, `${outcome}: ${count}`)
 })
 

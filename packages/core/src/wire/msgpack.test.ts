@@ -34,11 +34,14 @@ test('unpack returns the fields, and the raw bytes without copying them', () => 
     0n,
     2n ** 64n - 1n,
   ]
+
   const lists = [15, 16, 65_535, 65_536].map((length) => new Array(length).fill(null))
   const fields = [...numbers, null, true, false, -1, -200, -40_000, -(2 ** 31), 0.5, [], [[[1]]], ...lists]
   const raw = Uint8Array.of(0xdd, 0xff, 0xff)
   const bytes = pack(fields, raw, 7)
+
   const unpacked = unpack(bytes, 7)
+
   assert.equal(unpacked?.fields, fields)
   assert.equal(unpacked?.raw, raw)
   assert.is(unpacked?.raw.buffer, bytes.buffer)
@@ -72,7 +75,9 @@ test('MessagePack types other than nil, booleans, integers, 64-bit floats, strin
     const isAccepted =
       token <= 0x7f || token >= 0xe0 || (token >= 0x90 && token <= 0xbf) || accepted.has(token)
     const bytes = new Uint8Array(64)
+
     bytes[0] = token
+
     assert.is(unpack(bytes) !== undefined, isAccepted, `token ${token.toString(16)}`)
   }
 })
@@ -80,9 +85,11 @@ test('MessagePack types other than nil, booleans, integers, 64-bit floats, strin
 test('a million empty arrays take at most 64 times their packed size in memory', () => {
   const length = 1_000_000
   const bytes = new Uint8Array(5 + length).fill(0x90)
+
   bytes.set(arrayOf(length))
   const before = process.memoryUsage()
   assert.ok(unpack(bytes))
+
   const after = process.memoryUsage()
   assert.ok(after.heapUsed + after.external - before.heapUsed - before.external < 64 * length)
 })

@@ -69,6 +69,7 @@ export function inTheNameOf(bytes: Uint8Array, sender: Process): Uint8Array {
     const isBallot = value.length === 3 && value[2] === header.incarnation
     return isBallot ? [value[0], sender.nodeid, sender.incarnation] : value.map(renamed)
   }
+
   const raw = unpack(bytes, headerBytes)?.raw ?? new Uint8Array(0)
   const entry = unpack(raw)
   const payload = Array.isArray(entry?.fields) ? pack(renamed(entry.fields), entry.raw) : raw
@@ -84,6 +85,7 @@ export function changeField(bytes: Uint8Array, choose: Choose): Uint8Array {
   if (Array.isArray(entry?.fields) && choose(2) === 0) {
     return withRest(bytes, pack(fieldsOf(bytes), pack(changed(entry.fields, choose), entry.raw)))
   }
+
   return withRest(bytes, pack(changed(fieldsOf(bytes), choose), raw))
 }
 
@@ -92,6 +94,7 @@ function changed(value: unknown, choose: Choose): unknown {
     const place = choose(value.length)
     return value.with(place, changed(value[place], choose))
   }
+
   if (typeof value === 'boolean') return !value
   if (typeof value === 'number' && choose(2) === 0) return value + oneOf(choose, [-1, 1, 2, 1000])
   return choose(8) === 0 ? null : oneOf(choose, numbers)

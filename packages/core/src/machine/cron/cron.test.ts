@@ -71,6 +71,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Lets time pass while the group is running. */
   pass(ms: number): void {
     const untilMs = this.#nowMs + ms
+
     for (;;) {
       const { nextTimerMs } = this.replicated
       if (nextTimerMs === null || nextTimerMs > untilMs) break
@@ -78,6 +79,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
       this.apply(tick(this.#nowMs))
       this.#search()
     }
+
     this.#nowMs = untilMs
   }
 
@@ -102,19 +104,23 @@ class Group extends TestGroup<StateOf<typeof machine>> {
 
 test('a timer at a time of day follows the clocks of the voters', () => {
   const group = new Group()
+
   group.submit('at', startMs + hourMs)
   group.setClock(hourMs / 2)
   group.pass(hourMs / 2 - 1)
   assert.equal(group.runs, [])
+
   group.pass(1)
   assert.equal(group.runs, ['03-28T13:00'])
 })
 
 test('a cron expression fires at each of its times, until it is cancelled', () => {
   const group = new Group()
+
   group.submit('every', { cron: '30 */6 * * *' })
   group.pass(dayMs)
   assert.equal(group.runs, ['03-28T12:30', '03-28T18:30', '03-29T00:30', '03-29T06:30'])
+
   group.submit('cancel', 'every')
   group.pass(dayMs)
   assert.is(group.runs.length, 4)
@@ -123,10 +129,12 @@ test('a cron expression fires at each of its times, until it is cancelled', () =
 
 test('cron times follow the daylight saving time of their time zone', () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 4 * * *', timeZone: 'Europe/Berlin' })
   group.pass(2 * dayMs)
   // On March 29th, 2026, clocks in Berlin were put forward at two o'clock.
   assert.equal(group.runs, ['03-29T02:00', '03-30T02:00'])
+
   // There was no half past two on that day. The run comes at the end of the gap.
   const other = new Group()
   other.submit('every', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
@@ -136,9 +144,11 @@ test('cron times follow the daylight saving time of their time zone', () => {
 
 test('a cron timer fires once for a time that comes twice in autumn', () => {
   const group = new Group()
+
   group.pass(210 * dayMs)
   group.submit('every', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
   group.pass(2 * dayMs)
+
   assert.equal(group.runs, ['10-25T00:30', '10-26T01:30'])
 })
 
@@ -149,21 +159,26 @@ for (const [missed, runs] of [
 ] as const) {
   test(`the policy '${missed}' makes up for ${runs.length - 1} of three missed runs`, () => {
     const group = new Group()
+
     group.submit('every', { cron: '0 * * * *', missed })
     group.sleep(3.5 * hourMs)
     group.pass(hourMs)
+
     assert.equal(group.runs, runs)
   })
 }
 
 test('a timer makes up for missed runs even if a single search finds only some of them', () => {
-  const [all, once] = [new Group(), new Group()]
+  const all = new Group()
+  const once = new Group()
+
   all.submit('every', { cron: '* * * * *', missed: 'all' })
   once.submit('every', { cron: '* * * * *' })
   for (const group of [all, once]) {
     group.sleep(20.5 * minuteMs)
     group.pass(minuteMs)
   }
+
   assert.is(all.runs.length, 21)
   assert.is(new Set(all.runs).size, 21)
   assert.equal(once.runs.slice(1), ['03-28T12:21'])
@@ -171,19 +186,23 @@ test('a timer makes up for missed runs even if a single search finds only some o
 
 test("with the policy 'skip', a single run still happens if it is less than a minute late", () => {
   const group = new Group()
+
   group.submit('every', { cron: '* * * * *', missed: 'skip' })
   group.sleep(minuteMs + 50_000)
   group.pass(minuteMs)
+
   assert.equal(group.runs, ['03-28T12:01', '03-28T12:02'])
 })
 
 test("with the policy 'skip', a timer that fires every second has no run for an outage", () => {
   for (const outageMs of [2_500, 30_000, 125_000]) {
     const group = new Group()
+
     group.submit('every', { cron: '* * * * * *', missed: 'skip' })
     group.sleep(outageMs)
     group.pass(0)
     assert.is(group.runs.length, 0)
+
     group.pass(1000)
     assert.is(group.runs.length, 1)
   }
@@ -191,24 +210,30 @@ test("with the policy 'skip', a timer that fires every second has no run for an 
 
 test('with `after` in the past, a timer makes up for the times since then', () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 * * * *', missed: 'all', after: startMs - 3 * hourMs })
   group.pass(hourMs)
+
   assert.equal(group.runs, ['03-28T10:00', '03-28T11:00', '03-28T12:00', '03-28T13:00'])
 })
 
 test('with `after` before 1970, a timer fires at once, and then at each time', () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 * * * *', after: new Date('0001-01-01') })
   group.pass(hourMs)
+
   assert.equal(group.runs, ['01-01T05:00', '03-28T13:00'])
 })
 
 test('a cron timer still fires after the clock was set back by ten days', () => {
   const group = new Group()
+
   group.setClock(10 * dayMs)
   group.submit('every', { cron: '0 * * * *' })
   group.pass(hourMs)
   assert.equal(group.runs, ['04-07T13:00'])
+
   group.setClock(0)
   group.pass(minuteMs)
   group.setClock(-5000)
@@ -220,11 +245,13 @@ test('a cron timer still fires after the clock was set back several times withou
   for (const missed of ['once', 'all'] as const) {
     for (const smallSteps of [[2], [2, 4]]) {
       const group = new Group()
+
       group.submit('every', { cron: '0 * * * *', missed })
       group.pass(hourMs)
       for (const hours of smallSteps) group.setClock(-hours * hourMs)
       group.setClock(-10 * dayMs)
       group.pass(hourMs)
+
       assert.equal(group.runs, ['03-28T13:00', '03-18T14:00'], `${missed}, ${smallSteps}`)
     }
   }
@@ -234,10 +261,12 @@ test('a cron timer waits for the time in `after`, even if the clock is set back 
   for (const missed of ['once', 'all'] as const) {
     for (const setBackMs of [5000, 4 * hourMs]) {
       const group = new Group()
+
       group.submit('every', { cron: '0 * * * *', missed, after: startMs + 5 * hourMs })
       group.pass(3 * hourMs)
       group.setClock(-setBackMs)
       group.pass(3 * hourMs + setBackMs)
+
       assert.equal(group.runs, ['03-28T18:00'])
     }
   }
@@ -245,11 +274,13 @@ test('a cron timer waits for the time in `after`, even if the clock is set back 
 
 test('a cron timer repeats no run after the clock was set back by half an hour', () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 * * * *' })
   group.pass(hourMs)
   group.setClock(-hourMs / 2)
   group.pass(hourMs)
   assert.equal(group.runs, ['03-28T13:00'])
+
   group.pass(hourMs)
   assert.equal(group.runs, ['03-28T13:00', '03-28T14:00'])
 })
@@ -261,11 +292,13 @@ test('a timer makes up for missed runs even if the clock is set back before it f
   ] as const) {
     for (const setBackMs of [5000, 4 * hourMs]) {
       const group = new Group()
+
       group.submit('every', { cron: '0 * * * *', missed })
       group.sleep(4.5 * hourMs + setBackMs)
       group.setClock(-setBackMs)
       group.pass(minuteMs)
       assert.equal(group.runs, runs)
+
       group.setClock(-setBackMs - 5000)
       group.pass(hourMs)
       assert.equal(group.runs, [...runs, '03-28T17:00'])
@@ -275,24 +308,30 @@ test('a timer makes up for missed runs even if the clock is set back before it f
 
 test("with the policy 'all', a timer needs no new search if the clock is set back by half an hour", () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 * * * *', missed: 'all' })
   const { searches } = group
   group.setClock(-hourMs / 2)
+
   assert.is(group.searches, searches)
 })
 
 test('a timer whose function throws still fires at its next time', () => {
   const group = new Group()
+
   group.submit('crashEvery', '0 * * * *')
   group.pass(hourMs)
+
   assert.is(group.replicated.nextTimerMs, startMs + 2 * hourMs)
 })
 
 test('a cron timer for the 31st or February 29th fires only in months and years that have this day', () => {
   const group = new Group()
+
   group.submit('every', { cron: '0 0 31 4-8 *' })
   group.pass(365 * dayMs)
   assert.equal(group.runs, ['05-31T00:00', '07-31T00:00', '08-31T00:00'])
+
   group.submit('every', { cron: '0 0 29 2 *' })
   group.pass(400 * dayMs)
   assert.equal(group.runs.slice(3), ['02-29T00:00'])
@@ -300,10 +339,12 @@ test('a cron timer for the 31st or February 29th fires only in months and years 
 
 test('a timer without a time is refused, and does not fire at once', () => {
   const group = new Group()
+
   group.submit('at', null)
   group.submit('at', '')
   group.submit('every', { cron: '* * * * *', after: null })
   group.pass(minuteMs)
+
   assert.equal(group.runs, [])
 })
 
@@ -320,8 +361,10 @@ test('nextCronTimes returns the times at which a timer fires', () => {
   const expression = '30 2 * * *'
   const timeZone = 'Europe/Berlin'
   const group = new Group()
+
   group.submit('every', { cron: expression, timeZone })
   group.pass(7 * dayMs)
+
   const times = nextCronTimes(expression, { timeZone, after: startMs, max: 7 })
   assert.equal(
     times.map((time) => new Date(time).toISOString().slice(5, 16)),

@@ -37,7 +37,9 @@ test('the chunks of random values, in random lengths, are the bytes that encode 
 
 test('a value that fills its chunk exactly has no empty chunk after it', () => {
   const value = [1, [2], new Set([3])]
+
   const { length } = encode(value)
+
   assert.equal(new ChunkEncoder(value).next(length), { bytes: encode(value), isLast: true })
   assert.is(new ChunkEncoder(value).next(length - 1).isLast, false)
 })
@@ -61,10 +63,12 @@ function nextAfterError(value: unknown): void {
 
 test('encoding another value between two chunks does not change them', () => {
   const value = values.slice(0, 40)
+
   const bytes = joined(new ChunkEncoder(value), () => {
     encode({ another: ['value', 'x'.repeat(50)] })
     return 10
   })
+
   assert.ok(Buffer.from(encode(value)).equals(bytes))
 })
 
@@ -85,7 +89,9 @@ test('a chunk reads only as much of the value as it needs', () => {
 
 test('a string longer than a chunk is encoded once and then cut', () => {
   const encoder = new ChunkEncoder({ text: 'x'.repeat(3 << 20) })
+
   const chunks = Array.from({ length: 3000 }, () => encoder.next(1000).bytes)
+
   assert.is(new Set(chunks.map(({ buffer }) => buffer)).size, 1)
 })
 
@@ -100,19 +106,23 @@ enableMapSet()
 /** Decodes chunks, and overwrites each one afterwards, as a transport may do. */
 function decodeInChunks(bytes: Uint8Array, nextBytes: () => number): unknown {
   const decoder = new ChunkDecoder()
+
   for (let at = 0; at < bytes.length; ) {
     const chunk = bytes.slice(at, at + nextBytes())
     at += chunk.length
     decoder.add(chunk)
     chunk.fill(0xff)
   }
+
   return decoder.finish()
 }
 
 /** Checks that chunks decode to the value that `decode` returns. */
 function checkDecoding(value: unknown, nextBytes: () => number): void {
   const bytes = encode(value)
+
   const decoded = decodeInChunks(bytes, nextBytes)
+
   assert.ok(isDeepStrictEqual(decoded, decode(bytes)), inspect(value, { depth: 3 }))
   assert.ok(Buffer.from(encode(decoded)).equals(bytes), inspect(value, { depth: 3 }))
 }
@@ -127,6 +137,7 @@ function outcomeOf(decoded: () => unknown): string {
     assert.is(code, 'Malformed', String(error))
     return message.replace(/\d+ bytes are left/, 'bytes are left')
   }
+
   return Buffer.from(encode(value)).toString('hex')
 }
 
@@ -158,14 +169,18 @@ test('random values decode from chunks of random lengths, also empty ones', () =
 test('ChunkDecoder and decode return the same value or error for damaged bytes', () => {
   const choose = choiceFrom(2)
   const originals = [...short, short].map(encode)
+
   for (let run = 0; run < (process.env['QUORATE_TEST_ALL'] === '1' ? 100_000 : 1000); run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
+
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
     const damaged = bytes.subarray(0, bytes.length - choose(2))
     const longest = 1 + choose(40)
     const expected = outcomeOf(() => decode(damaged))
+
     // `decode` refuses tables, which occur only in snapshots. `ChunkDecoder` reads them.
     if (expected.endsWith(`no value starts with ${tag.table}`)) continue
+
     const outcome = outcomeOf(() => decodeInChunks(damaged, () => longest))
     // Until the bytes end, a chunk decoder cannot know that a count is too high.
     if (expected.endsWith('a count is too high')) assert.match(outcome, /^These bytes are not/)
@@ -176,15 +191,18 @@ test('ChunkDecoder and decode return the same value or error for damaged bytes',
 test('ChunkDecoder.finish throws as long as bytes are missing', () => {
   const bytes = encode([...short])
   const decoder = new ChunkDecoder()
+
   for (const byte of bytes) {
     assert.match(errorOf(() => decoder.finish()).message, /they end too early/)
     decoder.add(Uint8Array.of(byte))
   }
+
   assert.ok(isDeepStrictEqual(decoder.finish(), short))
 })
 
 test('bytes after the value are refused, in the last chunk and in a later one', () => {
   assert.match(errorOf(() => new ChunkDecoder().add(Uint8Array.of(1, 2, 3))).message, /2 bytes are left over/)
+
   const decoder = new ChunkDecoder()
   decoder.add(Uint8Array.of(1))
   decoder.add(new Uint8Array(0))
@@ -194,7 +212,9 @@ test('bytes after the value are refused, in the last chunk and in a later one', 
 
 test('after damaged bytes, every call throws the same error', () => {
   const decoder = new ChunkDecoder()
+
   const error = errorOf(() => decoder.add(Uint8Array.of(0x95)))
+
   assert.is(
     errorOf(() => decoder.add(Uint8Array.of(1))),
     error,
@@ -209,6 +229,7 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
   for (const kind of [0x86, 0x87, 0x89, 0x8b, 0x8c, 0x8d, 0x8e]) {
     const decoder = new ChunkDecoder()
     const before = process.memoryUsage()
+
     for (const chunk of [
       [kind, 0xff, 0xff],
       [0xff, 0xff, 0x7f, 0x86],
@@ -216,9 +237,11 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
     ]) {
       decoder.add(Uint8Array.from(chunk))
     }
+
     // Strings and bytes also receive some zeros. Containers do not, because an object would refuse zeros as
     // keys.
     if (kind < 0x8b) decoder.add(new Uint8Array(1000))
+
     const { heapUsed, arrayBuffers } = process.memoryUsage()
     assert.ok(arrayBuffers - before.arrayBuffers < 1 << 20, `${kind}: ${arrayBuffers - before.arrayBuffers}`)
     assert.ok(heapUsed - before.heapUsed < 1 << 20, `${kind}: ${heapUsed - before.heapUsed}`)
@@ -234,6 +257,7 @@ unlessSample(test)('a string in many small chunks is not copied for each chunk',
 unlessSample(test)('the decoder freezes the same objects as immer', () => {
   const choose = choiceFrom(3)
   const tries = [...values, values, ...Array.from({ length: 500 }, () => randomValue(choose, 5))]
+
   for (const bytes of tries.map(encode)) {
     const frozen = decodeInChunks(bytes, () => 1 + choose(50))
     assert.equal(frozenness(frozen), frozenness(freeze(decode(bytes), true)))
@@ -246,6 +270,7 @@ test('a frozen value cannot be changed, but its drafts can', () => {
   const frozen = decodeInChunks(encode(original), () => 9) as typeof original
   for (const change of [changeObject, changeMap, changeSet]) {
     assert.throws(() => change(frozen))
+
     const draft = createDraft(frozen)
     change(draft)
     assert.ok(!isDeepStrictEqual(finishDraft(draft), original))
@@ -255,9 +280,11 @@ test('a frozen value cannot be changed, but its drafts can', () => {
   function changeObject({ list }: typeof original): void {
     for (const item of list) item.n = 2
   }
+
   function changeMap({ map }: typeof original): void {
     map.set('b', { n: 2 })
   }
+
   function changeSet({ set }: typeof original): void {
     set.clear()
   }

@@ -28,8 +28,10 @@ test('-0, undefined properties, the order of keys, Maps and prototypes are prese
 test('equal values have equal bytes, even if one is an immer draft', () => {
   const base = { list: [1, 2], map: new Map([['a', { n: 1 }]]), set: new Set(['x']) }
   const draft = createDraft(base)
+
   draft.list.push(3)
   draft.map.set('b', { n: 2 })
+
   const plain = {
     list: [1, 2, 3],
     map: new Map([
@@ -38,13 +40,16 @@ test('equal values have equal bytes, even if one is an immer draft', () => {
     ]),
     set: new Set(['x']),
   }
+
   assert.equal(encode(draft), encode(plain))
 })
 
 test('a decoded Uint8Array shares no memory with the input', () => {
   const bytes = encode(new Uint8Array([1, 2, 3]))
   const decoded = decode(bytes) as Uint8Array
+
   bytes.fill(0)
+
   assert.equal([...decoded], [1, 2, 3])
   assert.is(decoded.constructor, Uint8Array)
 })
@@ -61,9 +66,11 @@ test('the error names the part of a value that cannot be encoded', () => {
 test('damaged bytes cause the error Malformed or decode to another value', () => {
   const choose = choiceFrom(1)
   const originals = short.map(encode)
+
   for (let run = 0; run < (isSample ? 10_000 : 100_000); run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
+
     try {
       decode(bytes.subarray(0, bytes.length - choose(2)))
     } catch (error) {
@@ -114,7 +121,9 @@ test('findValueEnd returns unknownEnd if bytes are missing', () => {
 
 test('if findValueEnd finds the end of a value, decode accepts the value, even if its bytes are damaged', () => {
   const originals = [...short, short].map(encode)
-  let [ends, unknown] = [0, 0]
+  let ends = 0
+  let unknown = 0
+
   for (let run = 0; run < 100_000; run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
@@ -123,6 +132,7 @@ test('if findValueEnd finds the end of a value, decode accepts the value, even i
     else decode(bytes.subarray(0, end))
     if (end !== unknownEnd) ends += 1
   }
+
   assert.ok(ends > 10_000 && unknown > 10_000, `${ends} ends, ${unknown} unknown`)
 })
 
@@ -135,9 +145,11 @@ test('findValueEnd returns unknownEnd for what the decoder rejects', () => {
     [0x8c, 1, 5, 5],
     [0x91],
   ]
+
   for (const bytes of refused) {
     assert.is(findValueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
   }
+
   const deep = encode(nested(250))
   assert.is(findValueEnd(deep, 0, deep.length, 250), deep.length)
   assert.is(findValueEnd(deep, 0, deep.length, 251), unknownEnd)

@@ -48,9 +48,12 @@ test('with a limit, asJson cuts long texts, and counts the parts that it leaves 
   })
   equal(asJson([1, 2, 3, 4, 5], 4), [1, 2, 3, { $more: 2 }])
   equal(asJson({ a: 1, b: 2, c: 3 }, 4), { a: 1, b: 2, $more: 1 })
-  const [name, text] = ['n'.repeat(50), 'x'.repeat(1000)]
+
+  const name = 'n'.repeat(50)
+  const text = 'x'.repeat(1000)
   equal(asJson({ [name]: text }, 10), { [name]: '…' })
   equal(asJson({ [name]: new Uint8Array(1000) }, 10), { [name]: { $bytes: '…' } })
+
   const rows = Array.from({ length: 1000 }, (_, place) => [`row ${place}`, { place }] as const)
   for (const large of [new Table(rows), new Map(rows), rows, Object.fromEntries(rows)]) {
     const { length } = JSON.stringify(asJson(large, 1000))

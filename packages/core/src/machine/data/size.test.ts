@@ -43,7 +43,9 @@ for (const [name, make] of takeSample(Object.entries(shapes), 3)) {
     const create = () => frozenCopy(times(count, make), name)
     const before = usedBytes()
     const values = create()
+
     kept.push(values)
+
     const ratio = (usedBytes() - before) / estimateBytes(values)
     assert.ok(ratio < 3, `${ratio}`)
   })
@@ -55,7 +57,9 @@ test('a long part of a wide string takes one byte for each character, if that is
     times(500, (id) => `€${id}`.padEnd(4000).slice(1)),
     'parts',
   )
+
   kept.push(values)
+
   assert.ok(usedBytes() - before < 1.5 * estimateBytes(values))
 })
 

@@ -6,19 +6,54 @@ import type { ChunkEncoder } from './chunk-encoder.ts'
 export const withOwnProto: object = JSON.parse('{"__proto__": 1}')
 export const bare: object = Object.assign(Object.create(null), { toString: 1 })
 export const values: readonly unknown[] = [
-  ...[undefined, null, true, false, 0, 1, 127, 128, -1, 2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 53, 0.1, -0],
-  ...[Number.NaN, Number.POSITIVE_INFINITY, 0n, -(2n ** 90n), '', 'plain', 'grün', '😀', 'a'.repeat(40)],
-  ...['a'.repeat(41), 'ü'.repeat(500), '\ud800', 'a'.repeat(100_000), new Date(5)],
-  ...[new Uint8Array([1, 2, 255]), new Uint8Array(0), [], [1, [2, ['three']]], [undefined, null]],
-  ...[{}, { a: 1, b: { c: undefined } }, { 2: 'b', 1: 'a', '': 0 }, withOwnProto, bare, new Map(), new Set()],
-  ...[
-    new Map<unknown, unknown>([
-      [1, 'a'],
-      ['1', 'b'],
-      [{ k: 1 }, new Map([[1, 2]])],
-    ]),
-    new Set([1, '1', [1]]),
-  ],
+  undefined,
+  null,
+  true,
+  false,
+  0,
+  1,
+  127,
+  128,
+  -1,
+  2 ** 31 - 1,
+  2 ** 31,
+  -(2 ** 31),
+  2 ** 53,
+  0.1,
+  -0,
+  Number.NaN,
+  Number.POSITIVE_INFINITY,
+  0n,
+  -(2n ** 90n),
+  '',
+  'plain',
+  'grün',
+  '😀',
+  'a'.repeat(40),
+  'a'.repeat(41),
+  'ü'.repeat(500),
+  '\ud800',
+  'a'.repeat(100_000),
+  new Date(5),
+  new Uint8Array([1, 2, 255]),
+  new Uint8Array(0),
+  [],
+  [1, [2, ['three']]],
+  [undefined, null],
+  {},
+  { a: 1, b: { c: undefined } },
+  { 2: 'b', 1: 'a', '': 0 },
+  withOwnProto,
+  bare,
+  new Map(),
+  new Set(),
+
+  new Map<unknown, unknown>([
+    [1, 'a'],
+    ['1', 'b'],
+    [{ k: 1 }, new Map([[1, 2]])],
+  ]),
+  new Set([1, '1', [1]]),
 ]
 
 type Choose = (count: number) => number
@@ -75,13 +110,16 @@ export function joined(encoder: ChunkEncoder, nextBytes: () => number): Uint8Arr
   for (let isLast = false; !isLast; ) {
     const asked = nextBytes()
     const chunk = encoder.next(asked)
+
     isLast = chunk.isLast
     chunks.push(chunk.bytes)
+
     const { length } = chunk.bytes
     assert.ok(
       isLast ? length > 0 && length <= asked : length === asked,
       `a chunk has ${length} bytes instead of ${asked}`,
     )
   }
+
   return new Uint8Array(Buffer.concat(chunks))
 }

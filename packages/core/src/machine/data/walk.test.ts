@@ -17,17 +17,22 @@ function walk(value: unknown, copies = true) {
 const choose = choiceFrom(85)
 const samples = [
   ...values,
-  ...[
-    '中'.repeat(31),
-    '中'.repeat(32),
-    `${'a'.repeat(41)}中`,
-    `${'a'.repeat(40)}中`,
-    'a\0',
-    [[], []],
-    [[[]]],
-  ],
-  ...[new Date(Number.NaN), Buffer.from('seven b'), nested(depthMax)],
-  ...['é'.repeat(999), `${'é'.repeat(998)}\ud800`, '\u6161'.repeat(500), 'a'.repeat(1000), 'a'.repeat(500)],
+
+  '中'.repeat(31),
+  '中'.repeat(32),
+  `${'a'.repeat(41)}中`,
+  `${'a'.repeat(40)}中`,
+  'a\0',
+  [[], []],
+  [[[]]],
+  new Date(Number.NaN),
+  Buffer.from('seven b'),
+  nested(depthMax),
+  'é'.repeat(999),
+  `${'é'.repeat(998)}\ud800`,
+  '\u6161'.repeat(500),
+  'a'.repeat(1000),
+  'a'.repeat(500),
   runInNewContext('({ map: new Map([[1, new Set([new Date(1)])]]), bytes: new Uint8Array(5), list: [{}] })'),
   ...Array.from({ length: 2000 }, () => randomValue(choose, 3)),
 ]
@@ -47,7 +52,9 @@ function contentsOf(value: object): Iterable<unknown> {
 test('a copy has the same bytes, is frozen, and shares no object with the value', () => {
   for (const value of samples) {
     const { copy } = walk(value)
+
     ok(Buffer.from(encode(copy)).equals(encode(value)))
+
     const given = new Set(objectsIn(value))
     for (const object of objectsIn(copy)) {
       ok(!given.has(object))

@@ -78,7 +78,8 @@ test('each part has its own state, commands, timers, effects and events', async 
   const replica = await openReplica({ machine, ...options() })
   const warnings: Warning[] = []
   replica.on('warning', (warning) => warnings.push(warning))
-  const [ofCounter, ofJobs] = [replica.part('counter'), replica.part('jobs')]
+  const ofCounter = replica.part('counter')
+  const ofJobs = replica.part('jobs')
   const events = ofCounter.events()
   is(await ofCounter.submit.add(2), 2)
   is(await replica.submit['counter/add'](1), 3)
@@ -120,15 +121,19 @@ test('each part has its own state, commands, timers, effects and events', async 
 test('a group adopts a new part and a new version of a part, and keeps the state of the other parts', async () => {
   const disk = new MemoryDisk()
   const before = await openReplica({ machine: first, ...options(), storage: disk.open() })
+
   await before.part('counter').submit.add(5)
   await before.close()
   const after = await openReplica({ machine: third, ...options(), storage: disk.open() })
+
   // The group adopts the new version with the first view.
   await after.ready()
   await after.part('jobs').submit.start('a')
+
   is(after.part('counter').state.value, 5)
   ok(after.state.jobs.isMigrated)
   ok(after.state.jobs.done instanceof Table)
+
   await after.close()
 })
 
@@ -139,6 +144,7 @@ test('readers see the initial state of a part that the group does not have yet',
   const old = await open(first, 2)
   const upgraded = await open(second, 1)
   const ofJobs = upgraded.part('jobs')
+
   // These selectors run again after each entry. If one threw an error, the uncaught exception would end the
   // process.
   ofJobs.subscribe(
@@ -150,6 +156,7 @@ test('readers see the initial state of a part that the group does not have yet',
     () => unreachable(),
   )
   await upgraded.part('counter').submit.add(1)
+
   equal([upgraded.version, ofJobs.version, upgraded.part('counter').version], [1, 0, 1])
   equal([upgraded.state.counter.value, upgraded.state.jobs.done.size], [1, 0])
   is(upgraded.state, upgraded.state)
@@ -157,6 +164,7 @@ test('readers see the initial state of a part that the group does not have yet',
   is(ofJobs.history.at(ofJobs.history.last)?.done.size, 0)
   throws(() => ofJobs.perform(null as never), /pass an object with a function/)
   throws(() => ofJobs.part('counter' as never), /only a machine made by combine has parts/)
+
   await Promise.all([old.close(), upgraded.close()])
 })
 
@@ -174,7 +182,9 @@ test('the states that a part returns from `initial` and `migrate` are copied', (
   const notes = defineMachine({ name: 'notes', version: 1, initial: () => shared, reducers: {} })
   const newNotes = defineMachine({ ...notes.definition, version: 2, previous: notes, migrate: () => shared })
   const previous = combine({ name: 'all', version: 2, previous: first, parts: { counter, notes } })
+
   const machine = combine({ name: 'all', version: 3, previous, parts: { counter, notes: newNotes } })
+
   for (const versions of [[1, 2], [2, 3], [3]]) {
     equal(migrated(machine, versions).state.notes, { bytes: new Uint8Array([97]), list: [1] })
   }
@@ -192,11 +202,15 @@ test('replicas have equal states even if their programs list the parts in differ
         state.drawn = random() + revision
       },
     })
-  const [a, b] = [drawing('a'), drawing('b')]
+
+  const a = drawing('a')
+  const b = drawing('b')
+
   const [one, other] = [
     { a, b },
     { b, a },
   ].map((parts) => migrated(combine({ name: 'all', version: 1, parts }), [1, 1]))
+
   equal(one?.state, other?.state)
   is(one?.digest(), other?.digest())
 })
@@ -207,6 +221,7 @@ test('parts that do not fit the previous version are refused', () => {
       () => combine({ name: 'all', version: previous.version + 1, previous, parts }),
       ({ message: text }: Error) => message.test(text),
     )
+
   refused(second, { counter }, /the part 'jobs' of previous is missing/)
   refused(third, { counter, jobs }, /'jobs' must be version 2 of machine 'jobs'.*got version 1 of 'jobs'/)
   refused(second, { counter, jobs: counter }, /got version 1 of 'counter'/)
@@ -221,10 +236,12 @@ test('parts that cannot be combined are refused', () => {
       () => combine({ name: 'all', version: 1, parts: parts as { a: Machine } }),
       ({ message: text }: Error) => message.test(text),
     )
+
   throws(
     () => combine({ name: 'all', version: 1, parts: { counter }, limits: {} } as never),
     /there is no option limits/,
   )
+
   refused({ constructor: counter }, /a part cannot have the name 'constructor'/)
   refused({ a: {} }, /'a' must be a machine made by defineMachine/)
   const combined = combine({ name: 'some', version: 1, parts: { counter } })

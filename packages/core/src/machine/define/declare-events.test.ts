@@ -49,17 +49,22 @@ test('the events of a machine, of a combined machine and of a part have their de
   same<EventOf<typeof lamp>, Light>(true)
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   await using replica = await openReplica({ machine: house, group: 'house', transport, voters: [1] })
-  const [ofWhole, ofPart] = [replica.events(), replica.part('bell').events()]
+  const ofWhole = replica.events()
+  const ofPart = replica.part('bell').events()
   await replica.part('bell').submit.ring(2)
-  const [whole, part] = [(await ofWhole.next()).value?.event, (await ofPart.next()).value?.event]
+  const whole = (await ofWhole.next()).value?.event
+  const part = (await ofPart.next()).value?.event
   same<typeof whole, PartEvent<'bell', Rung> | PartEvent<'lamp', Light> | undefined>(true)
   same<typeof part, Rung | undefined>(true)
+
   equal([whole, part], [{ part: 'bell', event: { rung: 2 } }, { rung: 2 }])
 })
 
 test('events are unknown unless they are declared, and a declaration must be one', () => {
   const plain = defineMachine({ ...empty, name: 'plain' })
+
   same<EventOf<typeof plain>, unknown>(true)
+
   // @ts-expect-error neither a schema nor the result of declareEvents
   is(errorOf(() => defineMachine({ ...empty, name: 'bad', events: ['on'] })).code, 'BadOption')
 })

@@ -57,6 +57,7 @@ test('submit has the types of the reducers', () => {
 
 test('the compiler refuses calls that do not fit a reducer', () => {
   const submit = {} as Commands<typeof bank>
+
   const wrong = [
     // @ts-expect-error the input must be a number
     () => submit.add('5'),
@@ -69,6 +70,7 @@ test('the compiler refuses calls that do not fit a reducer', () => {
     // @ts-expect-error no such field
     () => submit.open({ name: 'a', surname: 'b' }),
   ]
+
   assert.is(wrong.length, 5)
 })
 
@@ -87,10 +89,13 @@ test('the compiler knows the timers and their inputs in reducers', () => {
     reducers: {
       set(_state, afterMs: number, ctx) {
         ctx.schedule('alarm', { afterMs }, 'ring', 2)
+
         // @ts-expect-error the timer needs a number
         if (afterMs < 0) ctx.schedule('alarm', { afterMs }, 'ring', 'twice')
+
         // @ts-expect-error the timer needs an input
         if (afterMs < 0) ctx.schedule('alarm', { afterMs }, 'ring')
+
         // @ts-expect-error `set` is a command, and not a timer
         if (afterMs < 0) ctx.schedule('alarm', { afterMs }, 'set', 5)
       },
@@ -133,16 +138,20 @@ test('the compiler knows the effects, their inputs and their results', () => {
       start(_state, id: string, ctx) {
         const isNew: boolean = ctx.start(id, 'run', { id })
         ctx.start('clean', 'clean')
+
         // @ts-expect-error the effect needs an input
         if (id === '') ctx.start(id, 'run')
+
         // @ts-expect-error the effect's input needs the field `id`
         if (id === '') ctx.start(id, 'run', { name: id })
+
         // @ts-expect-error there is no such effect
         if (id === '') ctx.start(id, 'walk')
         return isNew
       },
     },
   })
+
   type Effects = EffectsOf<typeof machine>
   same<Effects['run'], (input: { id: string }) => { code: number }>(true)
   same<Effects['clean'], () => unknown>(true)
@@ -163,10 +172,12 @@ test('a schema gives a command the types of its input', () => {
     },
     inputs: { add: z.object({ by: z.number().int().default(1) }) },
   })
+
   same<Commands<typeof machine>['add'], (input: { by?: number | undefined }) => Promise<number>>(true)
   same<Commands<typeof machine>['plain'], (input: number) => Promise<number>>(true)
   assert.equal(machine.parseInput('add', {}), { by: 1 })
   assert.is(machine.parseInput('plain', 'anything'), 'anything')
+
   const error = errorOf(() => machine.parseInput('add', { by: 1.5 }))
   assert.equal([error.code, error.outcome], ['InvalidInput', 'unapplied'])
   assert.match(error.message, /^The input of 'add' is not valid: by: .*int/)
@@ -249,9 +260,11 @@ test('readers get tables without the methods that write', () => {
     initial: () => ({ items: new Table<{ price: number }>().indexedBy({ price: ({ price }) => price }) }),
     reducers: { offer: ({ items }, name: string) => void items.set(name, { price: 1 }) },
   })
+
   const { items } = new ReplicatedState(shop).state
   same<typeof items, ReadonlyTable<{ price: number }, { price: number }>>(true)
   assert.equal([...items, ...items.where('price', 1), ...items.changesSince(items)], [])
+
   const writes = [
     // @ts-expect-error only reducers write
     () => items.set('a', { price: 1 }),
@@ -262,7 +275,9 @@ test('readers get tables without the methods that write', () => {
     // @ts-expect-error only reducers write
     () => items.clear(),
   ]
+
   for (const write of writes) assert.is(errorOf(write).code, 'BadOption')
+
   void ((replica: Replica<typeof shop>) =>
     replica.changes(
       (state) => state.items,

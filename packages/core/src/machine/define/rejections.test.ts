@@ -49,11 +49,13 @@ const caught = (error: unknown): unknown => error
 
 test('a caller recognizes a declared code, and a reserved one', async () => {
   await using replica = await open()
+
   await replica.submit.take()
   const error = await replica.submit.take().catch(caught)
   is(isRejection(error, pool, 'not-found'), false)
   is(isRejection(error, door), false)
   ok(isRejection(error, pool))
+
   same<typeof error.code, 'pool-full' | 'not-found' | ReservedRejectionCode>(true)
   ok(isRejection(error, pool, 'pool-full'))
   equal([error.message, error.data], ['No address is free', { size: 1 }])
@@ -63,7 +65,9 @@ test('a caller recognizes a declared code, and a reserved one', async () => {
 
 test('a command fails, and changes nothing, if its reducer rejects it with an undeclared code', async () => {
   await using replica = await open()
+
   const error = await replica.submit.misspell().catch(caught)
+
   ok(error instanceof QuorateError)
   is(error.code, 'CommandFailed')
   match(error.message, "'pool-ful'")
@@ -77,6 +81,7 @@ test('a caller cannot ask for an undeclared code', () => {
 
 test('a machine without rejections allows any code', () => {
   same<RejectionCodeOf<typeof lax>, string>(true)
+
   is(lax.rejections, null)
   ok(isRejection(new Rejection('any'), lax))
   ok(isRejection(new Rejection('any'), lax, 'any'))
@@ -84,6 +89,7 @@ test('a machine without rejections allows any code', () => {
 
 test('a combined machine has the codes of all its parts', () => {
   const both = combine({ name: 'both', version: 1, parts: { pool, door } })
+
   same<RejectionCodeOf<typeof both>, 'pool-full' | 'not-found' | 'locked' | ReservedRejectionCode>(true)
   equal(both.rejections?.toSorted(), [
     'locked',
@@ -93,6 +99,7 @@ test('a combined machine has the codes of all its parts', () => {
     'too-many-effects',
     'too-many-timers',
   ])
+
   const mixed = combine({ name: 'mixed', version: 1, parts: { pool, lax } })
   same<RejectionCodeOf<typeof mixed>, string>(true)
   is(mixed.rejections, null)

@@ -48,21 +48,26 @@ function participants(version: number): Parameters<typeof view>[0] {
 }
 
 test('a newer program that runs an older version has the same states as the older program', () => {
-  const [older, newer] = [new ReplicatedState(first), new ReplicatedState(third)]
+  const older = new ReplicatedState(first)
+  const newer = new ReplicatedState(third)
+
   for (const replicated of [older, newer]) {
     replicated.apply(1, view(participants(1)), own)
     replicated.apply(2, commands([['add', 5]]), own)
   }
+
   assert.is(newer.digest(), older.digest())
   assert.equal(newer.state, { count: 5 })
 })
 
 test('a VIEW entry that raises the version migrates step by step, then the new reducers run', () => {
   const replicated = new ReplicatedState(third)
+
   replicated.apply(1, view(participants(1)), own)
   replicated.apply(2, commands([['add', 5]]), own)
   replicated.apply(3, view(participants(3)), own)
   assert.equal(replicated.state, { counts: [5], steps: ['1 to 2', '2 to 3'] })
+
   replicated.apply(4, commands([['add', 1]], { first: 2 }), own)
   assert.equal(replicated.state, { counts: [5, 3], steps: ['1 to 2', '2 to 3'] })
   assert.is(replicated.versions.machine, 3)
@@ -70,7 +75,9 @@ test('a VIEW entry that raises the version migrates step by step, then the new r
 
 test('after a trial migration, the old reducers run again', () => {
   const replicated = startedState(third)
+
   assert.equal(replicated.tryMigration(), { version: 3, failure: null })
+
   replicated.apply(2, commands([['add', 5]]), own)
   assert.equal(replicated.state, { count: 5 })
 })
@@ -83,24 +90,29 @@ test('each step of a migration draws different random numbers, even if one entry
     previous: defineMachine({ ...common, version: 1 }),
     migrate: (_, { id }) => ({ ids: [id()] }),
   })
+
   const drawing = defineMachine({
     ...common,
     version: 3,
     previous: once,
     migrate: ({ ids }, { id }) => ({ ids: [...ids, id()] }),
   })
+
   const replicated = new ReplicatedState(drawing)
   replicated.apply(1, view(participants(1)), own)
   replicated.apply(2, view(participants(3)), own)
+
   assert.is(new Set(replicated.state.ids).size, 2)
 })
 
 test('an older snapshot is restored as it is, and migrated when the group raises its version', () => {
   const older = new ReplicatedState(first)
+
   older.apply(1, view(participants(1)), own)
   const newer = new ReplicatedState(third)
   newer.restore(older.snapshot())
   assert.equal([newer.versions.machine, newer.state], [1, { count: 0 }])
+
   newer.apply(2, view(participants(2)), own)
   assert.equal(newer.state, { counts: [0], steps: ['1 to 2'] })
 })
@@ -108,9 +120,11 @@ test('an older snapshot is restored as it is, and migrated when the group raises
 test('limits change with the version that the group runs, not with the program', () => {
   const replicated = new ReplicatedState(third)
   const away = (timeMs: number, version: number) => view({ participants: [process(2)], timeMs, version })
+
   replicated.apply(1, view(participants(2)), own)
   replicated.apply(2, away(2000, 2), own)
   replicated.apply(3, away(2100, 3), own)
+
   assert.is(replicated.session(own), 0)
 })
 
@@ -118,6 +132,7 @@ test('a program that is too old for a group or a snapshot refuses it', () => {
   const newer = new ReplicatedState(third)
   newer.apply(1, view(participants(2)), own)
   const older = new ReplicatedState(first)
+
   for (const act of [
     () => older.restore(newer.snapshot()),
     () => older.apply(1, view(participants(2)), own),
@@ -133,7 +148,9 @@ test('a program that is too old for a group or a snapshot refuses it', () => {
 
 test('a program that is too new for a snapshot refuses it', () => {
   const older = new ReplicatedState(first)
+
   older.apply(1, view(participants(1)), own)
+
   const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
   const error = errorOf(() => new ReplicatedState(latest).restore(older.snapshot()))
   assert.is(error.code, 'VersionTooOld')
@@ -149,8 +166,10 @@ test('a migration that fails leaves the state unchanged', () => {
       throw new Error('no way')
     },
   })
+
   const replicated = new ReplicatedState(broken)
   replicated.apply(1, view(participants(1)), own)
+
   const before = replicated.snapshot()
   const error = errorOf(() => replicated.apply(2, view(participants(2)), own))
   assert.match(error.message, /failed at entry 2, in migrate: no way/)
@@ -175,13 +194,16 @@ test('each version takes its own input of a command, and does not apply a comman
     ],
     [{ input: 100, versions: [1] }],
   ]
+
   const body = {
     ...commands([['add'], ['add']]),
     commands: Buffer.concat(variants.map((each) => encodeVariants('add', each))),
   }
   const old = startedState(third)
+
   old.apply(2, body, own)
   assert.equal(old.state, { count: 101 })
+
   const switched = startedState(third)
   switched.apply(2, view(participants(2)), own)
   const { outcomes } = switched.apply(3, body, own)
@@ -192,6 +214,7 @@ test('each version takes its own input of a command, and does not apply a comman
       ['result', 'other-version'],
     ],
   )
+
   const restored = new ReplicatedState(third)
   restored.restore(switched.snapshot())
   assert.equal(restored.storedOutcomes(own), outcomes)
@@ -235,10 +258,13 @@ test('pending timers and effects continue with the functions of the new version'
       return old
     },
   })
+
   const replicated = withPending(next, 'ring', 'call')
+
   // The timer is already due at the switch.
   replicated.apply(3, view({ ...participants(2), timeMs: 2000 }), own)
   replicated.apply(4, tick(2000), own)
+
   assert.equal(replicated.state.log, ['new stopped', 'new x'])
 })
 
@@ -249,7 +275,9 @@ for (const [name, problem] of [
   test(`the trial fails if the new version lacks the pending '${name}'`, () => {
     const replicated = withPending(defineMachine(idle), name)
     const before = replicated.snapshot()
+
     const { version, failure } = replicated.tryMigration()
+
     assert.is(version, 1)
     assert.match(String(failure?.error), problem)
     assert.match(String(failure?.error), /ctx\.cancel or ctx\.stop/)
@@ -267,12 +295,14 @@ test('the switch has the same result with and without a trial, although time has
       return { log: [`${now} ${revision} ${id()}`] }
     },
   })
+
   const [tried, untried] = [true, false].map((hasTrial) => {
     const replicated = withPending(timed, 'ring')
     if (hasTrial) replicated.tryMigration()
     const { events } = replicated.apply(3, view({ ...participants(2), timeMs: 9000 }), own)
     return { events, log: replicated.state.log, snapshot: replicated.snapshot() }
   })
+
   assert.equal(tried, untried)
   assert.equal(tried?.events, ['migrated'])
 })
@@ -284,6 +314,7 @@ test('an effect that one of several migrations stops still ends', () => {
         void state.log.push('ended'),
     },
   }
+
   const stopping = defineMachine({
     ...idle,
     effects,
@@ -292,17 +323,21 @@ test('an effect that one of several migrations stops still ends', () => {
       return old
     },
   })
+
   const replicated = withPending(defineMachine({ ...idle, version: 3, previous: stopping, effects }), 'call')
   replicated.apply(3, view(participants(3)), own)
+
   assert.equal([replicated.state.log, replicated.effects.size], [['ended'], 0])
 })
 
 test('the result of a trial is dropped when another entry is applied', () => {
   const replicated = withPending(defineMachine({ ...idle, timers: { ring() {} } }), 'ring')
+
   replicated.tryMigration()
   replicated.apply(3, tick(1e6), own)
   const { state } = replicated
   replicated.apply(4, view(participants(2)), own)
+
   assert.equal([replicated.state, replicated.nextTimerMs], [state, null])
 })
 
@@ -315,8 +350,10 @@ test('migrate can end the timers and effects that the new version lacks', () => 
       return old
     },
   })
+
   const replicated = withPending(tidy, 'ring', 'call')
   const before = replicated.snapshot()
+
   assert.equal(replicated.tryMigration(), { version: 2, failure: null })
   assert.equal(replicated.snapshot(), before)
   assert.equal(replicated.apply(3, view(participants(2)), own).failures, [])
@@ -347,6 +384,7 @@ test('the compiler checks a version against the previous one', () => {
       },
     },
   })
+
   const next = { ...v1.definition, version: 2, previous: v1 }
   const indexed = () => ({
     count: 0,
@@ -355,6 +393,7 @@ test('the compiler checks a version against the previous one', () => {
       size: ({ owner }) => owner.length,
     }),
   })
+
   const larger = () => ({ ...indexed(), notes: new Table<string>().indexedBy({ text: (text) => text }) })
   const v2 = defineMachine({
     ...next,
@@ -375,21 +414,29 @@ test('the compiler checks a version against the previous one', () => {
       },
     },
   })
+
   const previous: typeof v1 = v2.previous
   assert.is(previous, v1)
+
   const take: Commands<typeof v2>['take'] = async (key: string) => key.length
+
   // @ts-expect-error: a reused reducer keeps the type of its input.
   void take(5)
   assert.equal([...v2.functions.reducers.keys()], ['take', 'note'])
+
   // @ts-expect-error: the old state lacks `notes`.
   defineMachine({ ...next, initial: larger })
+
   // @ts-expect-error: the old table lacks an index.
   defineMachine({ ...next, initial: indexed })
   defineMachine({ ...next, initial: indexed, migrate: (old) => old })
+
   // @ts-expect-error: the result lacks `notes`.
   defineMachine({ ...next, initial: larger, migrate: (old) => old })
+
   // @ts-expect-error: the table has other values.
   defineMachine({ ...next, initial: larger, migrate: (old) => ({ ...old, notes: old.leases }) })
+
   // @ts-expect-error: the old events are not valid new ones.
   defineMachine({
     name: 'typed',
@@ -399,11 +446,14 @@ test('the compiler checks a version against the previous one', () => {
     events: declareEvents<number>(),
     reducers: {},
   })
+
   // @ts-expect-error: a pending timer has a string.
   defineMachine({ ...idle, timers: { ring: (_, _times: number) => {} } })
   defineMachine({ ...idle, timers: { ring: (_, _text: string | number) => {} } })
+
   // @ts-expect-error: a pending effect has a string.
   defineMachine({ ...idle, effects: { call: { done(_, _to: number, _outcome: EffectOutcome<number>) {} } } })
+
   // @ts-expect-error: the old `done` needs a number.
   defineMachine({ ...idle, effects: { call: { done(_, _to: string, _outcome: EffectOutcome<string>) {} } } })
 })

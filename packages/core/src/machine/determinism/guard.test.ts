@@ -76,11 +76,13 @@ const { Temporal } = globalThis as {
 if (Temporal !== undefined) {
   test('the clock, the time zone and the locale are forbidden in Temporal, too', () => {
     const instant = Temporal.Instant.fromEpochMilliseconds(5)
+
     const calls: readonly (readonly [() => unknown, RegExp])[] = [
       [() => Temporal.Now.instant(), /Temporal\.Now\.instant .* use ctx\.now/],
       [() => Temporal.Now.timeZoneId(), /Temporal\.Now\.timeZoneId /],
       [() => instant.toLocaleString(), /Temporal\.Instant\.toLocaleString .*locale/],
     ]
+
     for (const [call, message] of calls) assert.match(errorOf(() => runGuarded(call)).message, message)
     assert.is(
       runGuarded(() => `${instant}`),
@@ -106,7 +108,9 @@ test('a function that catches the error of a forbidden call fails nevertheless',
     }
     return 1
   }
+
   assert.match(errorOf(() => runGuarded(swallow)).message, /Math\.random/)
+
   const replace = () => {
     try {
       Math.random()
@@ -114,11 +118,13 @@ test('a function that catches the error of a forbidden call fails nevertheless',
       throw new Error('another error')
     }
   }
+
   assert.match(errorOf(() => runGuarded(replace)).message, /Math\.random/)
 })
 
 test('a machine can make dates from a given time', () => {
   const date = runGuarded(() => new Date(5))
+
   assert.ok(date instanceof Date && date.getTime() === 5)
   assert.is(
     runGuarded(() => new Date(5) instanceof Date && Date.UTC(1970, 0) === 0),
@@ -147,8 +153,10 @@ test('a machine can parse dates that do not depend on the local time zone', () =
     'Mon Feb 03 2020 04:05:06 GMT+0100 (CET)',
     'none',
   ]
+
   const parsed = texts.map((text) => Date.parse(text))
   const guarded = runGuarded(() => texts.flatMap((text) => [Date.parse(text), new Date(text).getTime()]))
+
   assert.equal(
     guarded,
     parsed.flatMap((timeMs) => [timeMs, timeMs]),
@@ -168,6 +176,7 @@ test('a machine can parse dates that do not depend on the local time zone', () =
 test('warnings that Node.js emits are not forbidden', () => {
   const { emitWarning } = process
   process.emitWarning = () => process.nextTick(() => {})
+
   try {
     runGuarded(() => process.emitWarning('deprecated'))
   } finally {
@@ -183,19 +192,24 @@ test('a machine can use the console, and the guard is on again afterwards', () =
   const { nextTick } = process
   const written: unknown[] = []
   const log = console.log
+
   // A stream that writes into a pipe uses process.nextTick, too.
   console.log = (...what: unknown[]) => nextTick(() => written.push(...what))
+
   try {
     const says = () => {
       console.log('said')
       return Math.random()
     }
+
     assert.match(errorOf(() => runGuarded(says)).message, /Math\.random/)
+
     console.log = () => process.nextTick(() => {})
     runGuarded(() => console.log('by a stream'))
   } finally {
     console.log = log
   }
+
   assert.is(process.nextTick, nextTick)
 })
 
@@ -211,8 +225,10 @@ test('the guard restores all global functions after each run, even after an erro
     process.hrtime,
     crypto.randomUUID,
   ]
+
   const before = guarded()
   assert.throws(() => runGuarded(() => Math.random()))
+
   runGuarded(() => 1)
   const after = guarded()
   for (const [place, value] of before.entries()) assert.is(after[place], value)
@@ -224,6 +240,7 @@ test('a fake setTimeout is forbidden too, and restored afterwards', () => {
   const real = globalThis.setTimeout
   const fake = (() => 0) as unknown as typeof setTimeout
   globalThis.setTimeout = fake
+
   try {
     assert.throws(() => runGuarded(() => setTimeout(() => {}, 1)), /setTimeout/)
     assert.is(globalThis.setTimeout, fake)
@@ -249,10 +266,13 @@ const machine = defineMachine({
  */
 function fails(guard: boolean): boolean {
   const replicated = new ReplicatedState(machine, { guard: !guard })
+
   replicated.apply(1, view({ participants: [member(1)], guard }), own)
+
   const { failures } = replicated.apply(2, commands([['gamble']]), own)
   assert.is(replicated.state.value > 0, failures.length === 0)
   for (const { error } of failures) assert.is((error as QuorateError).code, 'Nondeterministic')
+
   return failures.length > 0
 }
 
@@ -327,6 +347,7 @@ const forbiddenInModules: readonly (readonly [call: () => unknown, name: string,
 test('forbidden functions of Node modules throw, and the error names them', () => {
   for (const [call, name, instead] of forbiddenInModules) {
     const { code, message } = errorOf(() => runGuarded(call))
+
     assert.is(code, 'Nondeterministic')
     assert.ok(message.startsWith(`${name} in a reducer`), `${name}: ${message}`)
     assert.ok(message.includes(instead), message)
@@ -341,6 +362,7 @@ test('functions that were imported by name throw, too', () => {
 
 test('outside of a machine, all functions work as before', async () => {
   runGuarded(() => 1)
+
   assert.is(readFileSync(path).length, fs.statSync(path).size)
   assert.is((await fs.promises.stat(path)).size, fs.statSync(path).size)
   assert.is(randomBytes(3).length, 3)
@@ -349,8 +371,10 @@ test('outside of a machine, all functions work as before', async () => {
   assert.is(`${os.hostname}`, os.hostname())
   assert.is(await timersPromises.setTimeout(1, 'late'), 'late')
   assert.ok(process.pid > 0 && performance.timeOrigin > 0 && process.stdout.writable)
+
   const worker = new Worker('', { eval: true })
   assert.ok(worker instanceof Worker)
+
   await worker.terminate()
 })
 
@@ -360,6 +384,7 @@ test('a machine can call functions of Node modules that return the same on every
     zlib.gunzipSync(zlib.gzipSync('x')).toString(),
     timers.clearTimeout(undefined),
   ]
+
   assert.equal(runGuarded(same), [6, 'x', undefined])
   assert.is(
     runGuarded(() => nodeCrypto.createHash('sha256').update('x').digest().length),
@@ -376,12 +401,15 @@ test('a machine can use a console that writes to a stream', () => {
       done()
     },
   })
+
   console.log = (text: string) => stream.write(text)
+
   try {
     runGuarded(() => console.log('said'))
   } finally {
     console.log = log
   }
+
   assert.equal(written, ['said'])
 })
 

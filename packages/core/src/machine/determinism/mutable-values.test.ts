@@ -88,8 +88,11 @@ function scribe(guard = true): ReplicatedState<StateOf<typeof machine>> {
 /** Returns which command failed, and why. */
 function failure(...sent: readonly Submitted[]): string {
   const replicated = scribe()
+
   const message = failureIn(replicated.apply(2, commands(sent), incarnation(1)))
+
   assert.equal(replicated.state, begin(), 'the state must not change')
+
   return message
 }
 
@@ -113,20 +116,25 @@ test('a write into bytes is noticed even if its command throws a Rejection, or i
 
 test('a reducer can write into its input and into what it has made', () => {
   const replicated = scribe()
+
   replicated.apply(
     2,
     commands([['put', new Uint8Array(2)], ['read'], ['put', new Uint8Array(3)]]),
     incarnation(1),
   )
+
   assert.equal(replicated.state.bytes, new Uint8Array([5, 6, 6]))
   assert.is(replicated.state.date.getTime(), 9)
+
   const later = commands([['write', 'index']], { first: 4 })
   assert.match(failureIn(replicated.apply(3, later, incarnation(1))), /was written into/)
 })
 
 test('writes into dates of a restored state are noticed', () => {
   const state = scribe()
+
   state.restore(scribe().snapshot())
+
   assert.match(
     failureIn(state.apply(2, commands([['write', 'date']]), incarnation(1))),
     /A Date of the state/,
@@ -135,7 +143,9 @@ test('writes into dates of a restored state are noticed', () => {
 
 test('without the guard, writes are not noticed', () => {
   const replicated = scribe(false)
+
   replicated.apply(2, commands([['write', 'index']]), incarnation(1))
+
   assert.is(replicated.state.bytes[0], 9)
 })
 
@@ -148,7 +158,9 @@ test('the error about a frozen object says what a reducer can change', () => {
 
 test('onMembership cannot change the list of members', () => {
   const both = view({ participants: [member(1), member(2)] })
+
   const state = scribe()
+
   assert.match(failureIn(state.apply(2, both, incarnation(1))), /^onMembership: .*may change the draft/)
   assert.is(state.members.length, 2)
 })

@@ -30,8 +30,11 @@ const takeOutput = (): string => `${output.read()}`.replace(/^ +at .*\n|[\d.]+m?
 function printInReducer(print: (state: State) => void): string {
   const reducers = { print: (state: unknown) => print(state as State) }
   const replicated = new ReplicatedState(defineMachine({ name: 'printer', version: 1, initial, reducers }))
+
   replicated.apply(1, view({ participants: [member(1)] }), incarnation(1))
+
   equal(replicated.apply(2, commands([['print', null]]), incarnation(1)).failures, [])
+
   return takeOutput()
 }
 
@@ -52,7 +55,9 @@ for (const method of Object.keys(Console.prototype).filter((each) => !printsNoVa
         console.groupEnd()
       }
     }
+
     print(initial())
+
     const expected = takeOutput()
     is(printInReducer(print), expected)
   })

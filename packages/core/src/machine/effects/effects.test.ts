@@ -121,9 +121,12 @@ class Group extends TestGroup<StateOf<typeof machine>> {
 
   override apply(body: EntryBody, own?: number): Applied {
     const applied = super.apply(body, own)
+
     this.checkSnapshot()
+
     const { nextTimerMs } = this.replicated
     assert.ok(nextTimerMs === null || nextTimerMs > this.timeMs, 'a timer is overdue')
+
     return applied
   }
 }
@@ -132,11 +135,14 @@ const done = (result: number): EffectOutcome => ({ status: 'done', result })
 
 test('an effect waits for a worker, and `done` receives its result once', () => {
   const group = new Group()
+
   group.submit(1, 'run', 'a')
   assert.equal(group.workers(), { a: null })
+
   group.offer(2)
   const effect = group.effect('a')
   assert.equal([effect.worker, effect.attempt], [2, 1])
+
   group.settle(effect, done(5))
   group.settle(effect, done(6))
   assert.equal([group.outcomes, group.workers()], [['a 5'], {}])
@@ -144,7 +150,10 @@ test('an effect waits for a worker, and `done` receives its result once', () => 
 
 test('an effect whose key is in use does not start', () => {
   const group = new Group()
-  const [first, second] = [group.submit(1, 'run', 'a'), group.submit(1, 'run', 'a')]
+  const first = group.submit(1, 'run', 'a')
+
+  const second = group.submit(1, 'run', 'a')
+
   assert.equal(
     [...first.outcomes, ...second.outcomes].map((outcome) => 'result' in outcome && outcome.result),
     [true, false],
@@ -153,10 +162,12 @@ test('an effect whose key is in use does not start', () => {
 
 test('an effect goes to the worker with the fewest effects, and waits while none has room', () => {
   const group = new Group()
+
   group.offer(3, 1)
   group.offer(2, 2)
   for (const job of ['a', 'b', 'c']) group.submit(1, 'run', job)
   assert.equal(group.workers(), { a: 2, b: 3, c: 2 })
+
   group.settle(group.effect('b'), done(1))
   group.submit(1, 'run', 'd')
   group.settle(group.effect('c'), done(1))
@@ -167,7 +178,9 @@ test('an effect goes to the worker with the fewest effects, and waits while none
 
 test('a command that starts too many effects is rejected', () => {
   const group = new Group()
+
   for (const job of ['a', 'b', 'c', 'c']) group.submit(1, 'run', job)
+
   const [outcome] = group.submit(1, 'run', 'd').outcomes
   assert.ok(outcome?.type === 'rejected')
   assert.is(outcome.rejection.code, 'too-many-effects')
@@ -175,28 +188,35 @@ test('a command that starts too many effects is rejected', () => {
 
 test('each attempt has a higher token, and a report with an old token changes nothing', () => {
   const group = new Group()
+
   group.offer(2)
   group.submit(1, 'run', 'a')
   const first = group.effect('a')
   group.settle(first, { status: 'failed', error: 'no' }, 500)
   assert.is(group.replicated.nextTimerMs, group.timeMs + 500)
+
   group.wait(499)
   assert.is(group.effect('a').worker, null)
+
   group.wait(1)
   const second = group.effect('a')
   assert.is(second.attempt, 2)
   assert.ok(second.token > first.token)
+
   group.settle(first, done(1))
   assert.equal(group.outcomes, [])
+
   group.settle(second, { status: 'failed', error: 'no' })
   assert.equal(group.outcomes, ['a failed'])
 })
 
 test('a report changes nothing if it comes from a process that is not the worker', () => {
   const group = new Group()
+
   group.offer(2)
   group.submit(1, 'run', 'a')
   group.settle({ ...group.effect('a'), worker: process(3).incarnation }, done(1))
+
   assert.equal([group.outcomes, group.workers()], [[], { a: 2 }])
 })
 
@@ -228,9 +248,12 @@ test('idle workers take turns, also if one of them has an endless effect of anot
   const group = new Group()
   group.offerAll(1, 2, 3)
   group.submit(1, 'print', 'endless')
+
   for (const nodeid of [2, 3, 1, 2, 3, 1]) {
     group.submit(1, 'run', 'a')
+
     assert.is(group.effect('a').worker, nodeid)
+
     group.settle(group.effect('a'), done(1))
     group.offerAll(nodeid)
   }
@@ -238,7 +261,9 @@ test('idle workers take turns, also if one of them has an endless effect of anot
 
 test('an effect goes to a node that it avoids only if it avoids all, and then to the first of them', () => {
   const group = new Group()
+
   group.offerAll(1, 2, 3)
+
   for (const [nodeid, ...avoid] of [
     [3, 1, 2],
     [3, 2, 1],
@@ -248,6 +273,7 @@ test('an effect goes to a node that it avoids only if it avoids all, and then to
     assert.is(group.effect('copy').worker, nodeid)
     group.settle(group.effect('copy'), done(1))
   }
+
   for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)]) {
     assert.match(String(group.submit(1, 'copy', avoid).failures[0]?.error), /effects.copy.avoid/)
   }
@@ -255,12 +281,14 @@ test('an effect goes to a node that it avoids only if it avoids all, and then to
 
 test('an effect waits for a worker with all its labels, and delays no other effects', () => {
   const group = new Group()
+
   group.offerBuilds(2, 2, 'linux', 'ssd')
   group.offerBuilds(3, 2, 'linux')
   group.submit(1, 'build', ['a', 'linux', 'gpu'])
   group.submit(1, 'build', ['b', 'ssd', 'linux'])
   group.submit(1, 'build', ['c', 'linux'])
   assert.equal(group.workers(), { a: null, b: 2, c: 3 })
+
   group.offerBuilds(3, 2, 'linux', 'gpu')
   assert.equal(group.workers(), { a: 3, b: 2, c: 3 })
 })
@@ -268,41 +296,51 @@ test('an effect waits for a worker with all its labels, and delays no other effe
 test('effects with different labels are served in the order in which they were started', () => {
   const group = new Group()
   for (const build of [['a', 'x'], ['b'], ['c', 'x']]) group.submit(1, 'build', build)
+
   for (const performed of [{ a: 2 }, { b: 2 }, { c: 2 }]) {
     group.offerBuilds(2, 1, 'x')
+
     const [key] = Object.keys(performed) as [string]
     assert.equal({ [key]: group.workers()[key] }, performed)
+
     group.settle(group.effect(key), done(1))
   }
 })
 
 test('a worker that loses a label keeps its effects', () => {
   const group = new Group()
+
   group.offerBuilds(2, 2, 'x')
   for (const job of ['a', 'b']) {
     group.submit(1, 'build', [job, 'x'])
     group.offerBuilds(2, 2)
   }
+
   assert.equal(group.workers(), { a: 2, b: null })
 })
 
 test('a command fails if it starts an effect with invalid labels', () => {
   const group = new Group()
+
   for (const needs of [[''], [5], ['x'.repeat(201)], Array(201).fill('x')]) {
     const { failures } = group.submit(1, 'build', ['a', ...needs])
     assert.match(String(failures[0]?.error), /labels of the effect 'build'/)
   }
+
   assert.equal(group.workers(), {})
 })
 
 test('the input of an effect can be nested 499 levels deep: the limit is 500, and `replica.history` adds one', () => {
   const group = new Group()
+
   const failures = [499, 500].map((levels) => group.submit(1, 'nest', levels).failures.length)
+
   assert.equal(failures, [0, 1])
 })
 
 test('a worker that does not renew its lease loses all its effects, and its offer', () => {
   const group = new Group()
+
   group.offer(2, 2)
   group.submit(1, 'run', 'a')
   group.wait(leaseMs - 1)
@@ -311,8 +349,10 @@ test('a worker that does not renew its lease loses all its effects, and its offe
   group.offer(3, 2)
   group.wait(leaseMs - 1)
   assert.equal(group.workers(), { a: 2, b: 2 })
+
   group.wait(1)
   assert.equal(group.workers(), { a: 3, b: 3 })
+
   group.settle(group.effect('b'), done(1))
   group.submit(1, 'run', 'c')
   assert.equal(group.workers(), { a: 3, c: 3 })
@@ -320,8 +360,10 @@ test('a worker that does not renew its lease loses all its effects, and its offe
 
 test('an idle worker does not have to renew its lease', () => {
   const group = new Group()
+
   group.offer(2)
   assert.is(group.replicated.nextTimerMs, null)
+
   group.wait(5 * leaseMs)
   group.submit(1, 'run', 'a')
   assert.is(group.effect('a').worker, 2)
@@ -330,11 +372,13 @@ test('an idle worker does not have to renew its lease', () => {
 
 test('an effect ends with the outcome `lost` if its last attempt is lost', () => {
   const group = new Group()
+
   group.offer(2, 1, 2)
   group.offer(3, 1, 2)
   group.submit(1, 'run', 'a')
   group.settle(group.effect('a'), { status: 'lost' })
   assert.equal([group.effect('a').attempt, group.outcomes], [2, []])
+
   group.wait(leaseMs)
   assert.equal(group.outcomes, ['a lost'])
 })
@@ -352,14 +396,17 @@ test('an attempt does not count if its worker gives the effect back', () => {
 
 test('a worker that leaves keeps its effects until its lease expires, and gets no new ones', () => {
   const group = new Group()
+
   group.offer(2, 2)
   group.offer(3, 2)
   group.submit(1, 'run', 'a')
   group.members(1)
   group.submit(1, 'run', 'b')
   assert.equal(group.workers(), { a: 2, b: null })
+
   group.members(1, 2, 3)
   assert.equal(group.workers(), { a: 2, b: 2 })
+
   group.members(1)
   group.wait(leaseMs)
   group.members(1, 2, 3)
@@ -368,14 +415,17 @@ test('a worker that leaves keeps its effects until its lease expires, and gets n
 
 test('a stopped effect ends at once if it waits, and otherwise when its worker has reported', () => {
   const group = new Group()
+
   group.submit(1, 'run', 'a')
   group.submit(1, 'stop', 'a')
   assert.equal([group.outcomes, group.workers()], [['a stopped'], {}])
+
   group.offer(2)
   group.submit(1, 'run', 'b')
   group.submit(1, 'stop', 'b')
   group.submit(1, 'run', 'b')
   assert.equal(group.workers(), { b: 2 })
+
   group.settle(group.effect('b'), { status: 'failed', error: 'aborted' }, 1000)
   group.submit(1, 'run', 'c')
   group.submit(1, 'stop', 'c')
@@ -385,27 +435,33 @@ test('a stopped effect ends at once if it waits, and otherwise when its worker h
 
 test('`done` can start an effect with the same key', () => {
   const group = new Group()
+
   group.offer(2)
   group.submit(1, 'run', 'again')
   group.settle(group.effect('again'), done(1))
   group.settle(group.effect('again'), done(2))
+
   assert.equal([group.outcomes, group.workers()], [['again 1', 'the last time 2'], {}])
 })
 
 test('`done` can stop a waiting effect, but not one that has already ended', () => {
   const group = new Group()
+
   group.offer(2, 2, 1)
   for (const job of ['first', 'a', 'b']) group.submit(1, 'run', job)
   assert.equal(group.workers(), { first: 2, a: 2, b: null })
+
   group.wait(leaseMs)
   assert.equal([group.outcomes, group.workers()], [['first lost', 'a lost', 'b stopped'], {}])
 })
 
 test('if `done` throws, its changes are undone, the failure is reported, and the effect is gone', () => {
   const group = new Group()
+
   group.offer(2, 2)
   group.submit(1, 'run', 'faulty')
   group.submit(1, 'run', 'a')
+
   const { failures } = group.settle(group.effect('faulty'), done(1))
   assert.equal(
     failures.map(({ phase, name }) => [phase, name]),
@@ -416,12 +472,14 @@ test('if `done` throws, its changes are undone, the failure is reported, and the
 
 test('a failed command changes no effects', () => {
   const group = new Group()
+
   group.offer(2)
   group.submit(1, 'run', 'a')
   group.submit(1, 'run', 'b')
   const before = group.replicated.effects.save()
   for (const job of ['a', 'b']) group.submit(1, 'spoil', job)
   assert.equal(group.replicated.effects.save(), before)
+
   group.settle(group.effect('a'), done(1))
   assert.equal(group.workers(), { b: 2 })
 })
@@ -433,10 +491,12 @@ test('leadership is an effect that never ends, and moves when its worker gives i
     effects: { $lead: { concurrency: 1, attemptsIfLost: Number.MAX_SAFE_INTEGER } },
     labels: new Set(),
   }
+
   group.submit(3, '$offer', offer)
   group.submit(2, '$offer', offer)
   const [first] = group.replicated.effects.all() as [Effect]
   assert.is(first.worker, 3)
+
   group.submit(3, '$offer', { ...offer, effects: {} })
   group.submit(1, 'stop', first.key)
   group.settle(first, { status: 'failed', error: 'no' })

@@ -92,12 +92,14 @@ const described = (records: readonly HistoryRecord[]): unknown[] =>
 
 test('the record of a command has its input, the process that submitted it, and its outcome', () => {
   const recorded = new Recorded(shop)
+
   recorded.submit(
     ['put', { item: 'nail', count: 5 }],
     ['put', { item: 'nail', count: -1 }],
     ['crash'],
     ['write', 'hello'],
   )
+
   const data = { count: -1 }
   equal(described(recorded.records), [
     ['command', 'put', { item: 'nail', count: 5 }, { status: 'done', result: { size: 1 } }],
@@ -110,6 +112,7 @@ test('the record of a command has its input, the process that submitted it, and 
     ['command', 'crash', undefined, { status: 'failed', error: 'a bug' }],
     ['command', 'write', 'hello', { status: 'done', result: undefined }],
   ])
+
   const { nodeid, pid, incarnation } = process(1)
   for (const { origin, part } of recorded.records) equal([origin, part], [{ nodeid, pid, incarnation }, null])
 })
@@ -117,19 +120,23 @@ test('the record of a command has its input, the process that submitted it, and 
 test('commands are copied, so that the message or file that contained them does not stay in memory', () => {
   const recorded = new Recorded(shop)
   const body = commands([['write', 'hello']])
+
   recorded.apply(body)
   body.commands.fill(0)
+
   is(recorded.records[0]?.input, 'hello')
 })
 
 test('timers that ran and outcomes of effects are recorded, but commands of Quorate itself are not', () => {
   const recorded = new Recorded(shop)
+
   recorded.submit(['expire', ['nail', 'glue']], ['order', 'paint'])
   recorded.apply(tick(recorded.timeMs + 20))
   equal(described(recorded.records), [
     ['timer', 'expire', 'nail', { status: 'done', result: undefined }],
     ['timer', 'expire', 'glue', { status: 'failed', error: 'it sticks' }],
   ])
+
   const last = recorded.replicated.index
   recorded.submit([
     '$offer',
@@ -137,6 +144,7 @@ test('timers that ran and outcomes of effects are recorded, but commands of Quor
   ])
   is(recorded.indexes[0], last)
   is(recorded.history.last, last + 1)
+
   const token = recorded.replicated.effects.get('paint')?.token
   const outcome = { status: 'done', result: 3 }
   recorded.submit(['$settle', { key: 'paint', token, outcome, retryAfterMs: null }])
@@ -161,8 +169,10 @@ test('a timer that another one cancels in the same entry is not recorded', () =>
       },
     }),
   )
+
   recorded.submit(['race'])
   recorded.apply(tick(recorded.timeMs + 20))
+
   equal(
     recorded.records.map(({ input }) => input),
     ['b'],
@@ -171,10 +181,12 @@ test('a timer that another one cancels in the same entry is not recorded', () =>
 
 test('membership changes and upgrades are recorded', () => {
   const recorded = new Recorded(shop)
+
   const [first] = recorded.records
   equal([...recorded.history.entries()].at(-1)?.records, [])
   is(first?.kind, 'membership')
   equal(first?.outcome, { status: 'done', result: undefined })
+
   recorded.apply(view({ participants: [process(1), process(2)], version: 2 }))
   const [upgrade, membership] = recorded.records as [HistoryRecord, HistoryRecord]
   equal(described([upgrade]), [
@@ -192,8 +204,10 @@ test('a part of a combined machine has its own records and states', () => {
     reducers: { add: (state, by: number) => (state.value += by) },
     onMembership() {},
   })
+
   const all = combine({ name: 'all', version: 1, parts: { shop, counter } })
   const recorded = new Recorded(all)
+
   recorded.submit(['counter/add', 2], ['shop/write', 'hello'])
   equal(
     recorded.records.map(({ part, name }) => [part, name]),
@@ -202,6 +216,7 @@ test('a part of a combined machine has its own records and states', () => {
       ['shop', 'write'],
     ],
   )
+
   const ofCounter = new History(recorded.log, new MachineView(all, counter, 'counter'))
   const [entry] = ofCounter.entries()
   equal(entry?.state, { value: 2 })
@@ -209,6 +224,7 @@ test('a part of a combined machine has its own records and states', () => {
     entry?.records.map(({ name }) => name),
     ['add'],
   )
+
   recorded.apply(view({ participants: [process(1), process(2)] }))
   const [membership] = [...ofCounter.entries()][0]?.records ?? []
   equal([membership?.kind, membership?.part], ['membership', null])
@@ -217,10 +233,12 @@ test('a part of a combined machine has its own records and states', () => {
 
 test('`changes` returns the entries that changed a value, the newest first', async () => {
   const recorded = new Recorded(shop)
+
   for (const count of [1, 2]) {
     recorded.submit(['put', { item: 'nail', count }])
     recorded.submit(['put', { item: 'glue', count }])
   }
+
   const found = async (from?: number): Promise<unknown[]> => {
     const changes: unknown[] = []
     for await (const { entry, before, after } of recorded.history.changes(
@@ -229,8 +247,10 @@ test('`changes` returns the entries that changed a value, the newest first', asy
     )) {
       changes.push([entry.index, before, after])
     }
+
     return changes
   }
+
   equal(await found(), [
     [4, 1, 2],
     [2, undefined, 1],
@@ -240,12 +260,15 @@ test('`changes` returns the entries that changed a value, the newest first', asy
 
 test('only the last entries are kept, and `at` also returns the state after an entry that did nothing', () => {
   const recorded = new Recorded(shop, { entriesMax: 8 })
+
   for (let count = 1; count <= 20; count++) {
     recorded.submit(['put', { item: 'nail', count }])
     recorded.apply(tick(recorded.timeMs))
   }
+
   equal(recorded.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
   equal([recorded.history.first, recorded.history.last], [26, 41])
+
   const nails = [25, 26, 27, 28, 41, 42].map((index) => recorded.history.at(index)?.stock.get('nail'))
   equal(nails, [undefined, 13, 13, 14, 20, undefined])
 })
@@ -255,7 +278,9 @@ test('a result can be a Set with an object that cannot be converted to a string'
   const recorded = new Recorded(
     defineMachine({ name: 'odd', version: 1, initial: () => ({}), reducers: { give } }),
   )
+
   recorded.submit(['give'])
+
   equal(described(recorded.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
 })
 
@@ -271,13 +296,17 @@ function keptOf(text: string, ...sent: Submitted): number {
 }
 
 test('large inputs, results and changes of the state shorten the history', () => {
-  const [small, large] = ['x', 'x'.repeat(20_000)]
+  const small = 'x'
+  const large = 'x'.repeat(20_000)
+
   const kept = keptOf(small, 'touch', 'nail')
   ok(kept > 30 && kept < 100, `${kept} small commands`)
+
   for (const [name, input] of [['touch', 'nail'], ['read'], ['write', large]] as const) {
     const few = keptOf(large, name, input)
     ok(few > 4 && few < 12, `${few} times ${name}`)
   }
+
   is(keptOf('x'.repeat(300_000), 'touch', 'nail'), 1)
 })
 

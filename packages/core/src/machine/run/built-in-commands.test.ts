@@ -63,13 +63,16 @@ const nonsense = [undefined, null, Number.NaN, Number.POSITIVE_INFINITY, -1, 1e1
 function assertIgnored(name: string, inputs: readonly unknown[]): void {
   const group = new Group()
   const before = group.quorateState
+
   for (const [place, input] of [null, undefined, 5, 'text', ...inputs].entries()) {
     group.submit(name, input)
     assert.equal(group.quorateState, before, `input ${place}`)
   }
+
   // The lease expires, and the effect that was waiting is performed.
   group.apply(tick(11_000))
   group.submit('$offer', offer)
+
   assert.is(group.replicated.state.ended, 1)
   assert.is(group.replicated.effects.get('waiting')?.worker, 1)
 }
@@ -87,7 +90,9 @@ test('a malformed offer changes nothing', () => {
 
 test('a malformed change of the metadata changes nothing', () => {
   const change = { key: 'owner', before: null, after: '"ann"' }
+
   const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`
+
   assertIgnored('$metadata', [
     ...withEach(change, 'key', [undefined, null, 5, {}]),
     ...withEach(change, 'before', [undefined, 5, {}, '"bob"']),
@@ -105,14 +110,18 @@ test('a change of the metadata is applied once, although a later command of its 
     ],
     { first: 3 },
   )
+
   const { outcomes } = replicated.apply(replicated.index + 1, body, process(1).incarnation)
+
   assert.equal(outcomes[0], { number: 3, type: 'result', result: 'done' })
 })
 
 test('a malformed report about an effect changes nothing', () => {
   const { token } = new Group().replicated.effects.get('performed') as Effect
   const settlement = { key: 'performed', token, outcome: { status: 'timed-out' }, retryAfterMs: 1000 }
+
   const notNull = nonsense.filter((value) => value !== null)
+
   assertIgnored('$settle', [
     ...withEach(settlement, 'key', nonsense),
     ...withEach(settlement, 'outcome', [...notNull, { status: 'odd' }, { status: 'failed', error: {} }]),
@@ -122,12 +131,14 @@ test('a malformed report about an effect changes nothing', () => {
 
 test('a malformed report about a process, or order to drain, changes nothing', () => {
   const report = { failureDetectionMs: 8_000, isStopping: false, stateBytesMax: null }
+
   const times = nonsense.filter((value) => value !== 1e15)
   assertIgnored('$report', [
     ...withEach(report, 'failureDetectionMs', times),
     ...withEach(report, 'isStopping', nonsense),
     ...withEach(report, 'stateBytesMax', [undefined, -1, Number.NaN, '1', {}]),
   ])
+
   const order = { nodeid: 1, isDraining: true }
   assertIgnored('$drain', [
     ...withEach(order, 'nodeid', nonsense),
@@ -137,7 +148,9 @@ test('a malformed report about a process, or order to drain, changes nothing', (
 
 test('no report makes a lease last longer than an hour', () => {
   const group = new Group()
+
   group.submit('$report', { failureDetectionMs: 1e15, isStopping: false, stateBytesMax: null })
+
   assert.is(group.replicated.effects.nodes.leaseMs, 3_600_000)
 })
 
@@ -145,7 +158,9 @@ test('malformed times of a cron expression change nothing', () => {
   const [timer] = new Group().replicated.cronSearches(1)
   const found = { key: 'alarm', sequence: timer?.sequence, searchedMs: timer?.cron?.searchedMs, times: [] }
   const times = nonsense.filter((value) => value !== 1e15).map((value) => [value])
+
   const many = Array.from({ length: 1_000 }, (_, place) => 1e12 + place)
+
   assertIgnored(
     '$cron',
     withEach(found, 'times', [null, 5, 'soon', ...times, [1e16], many]).map((each) => [each]),

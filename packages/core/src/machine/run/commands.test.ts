@@ -11,13 +11,17 @@ const bytes = Buffer.concat(three)
 
 test('commands can be read in any order, each time with a new copy of the input', () => {
   const batch = new CommandBatch(bytes, 3)
+
   batch.prepare(1)
   const first = batch.input
   assert.equal([batch.name, first], ['put', { key: 'k' }])
+
   batch.prepare(0)
   assert.equal([batch.name, batch.input], ['add', 5])
+
   batch.prepare(2)
   assert.equal([batch.name, batch.input], ['reset', undefined])
+
   batch.prepare(1)
   assert.equal(batch.input, first)
   assert.is.not(batch.input, first)
@@ -25,7 +29,9 @@ test('commands can be read in any order, each time with a new copy of the input'
 
 test('a batch can be a range of the commands that were sent', () => {
   const batch = new CommandBatch(bytes, 3, 1, 2)
+
   batch.prepare(0)
+
   assert.equal([batch.count, batch.name], [1, 'put'])
 })
 
@@ -53,6 +59,7 @@ test('an input that cannot be sent causes an error with the command and the wron
     assert.unreachable()
   } catch (error) {
     assert.instance(error, QuorateError)
+
     const { code, outcome, message } = error as QuorateError
     assert.equal([code, outcome], ['Unserializable', 'unapplied'])
     assert.match(message, /The input of command 'add': The value at \.by\[0\] is a function/)
@@ -103,14 +110,18 @@ test('isReadable refuses damaged commands and wrong counts', () => {
 test('if isReadable accepts damaged commands, they can be read without an error', () => {
   const choose = choiceFrom(11)
   const seen = { readable: 0, refused: 0 }
+
   for (let run = 0; run < 20_000; run++) {
     const damaged = Uint8Array.from(sent)
+
     for (let count = choose(3); count >= 0; count--) damaged[choose(damaged.length)] = choose(256)
     const body = bodyOf(damaged, inputs.length)
     const readable = isReadable(body)
     seen[readable ? 'readable' : 'refused'] += 1
+
     if (readable) assert.ok(canBeRead(body), String(damaged))
   }
+
   assert.ok(seen.readable > 1000 && seen.refused > 1000, JSON.stringify(seen))
 })
 

@@ -59,6 +59,7 @@ function inReducer(use: Use, place: 'state' | 'table'): unknown {
       },
     },
   })
+
   // Production has no guard.
   const replicated = new ReplicatedState(machine, { guard: false })
   replicated.apply(1, view({ participants: [member(1)], guard: false }), incarnation(1))
@@ -100,8 +101,11 @@ for (const kind of ['set', 'map', 'array'] as const) {
             return typeof result?.next === 'function' ? [...result] : result
           },
       )
+
       const valid = uses.filter((use) => onPlain(use) !== null)
+
       ok(valid.length > 0, 'Add arguments that this method accepts')
+
       for (const use of valid) {
         for (const place of ['state', 'table'] as const) {
           const found = inReducer(use, place)

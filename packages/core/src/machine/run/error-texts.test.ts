@@ -32,6 +32,7 @@ function throwing(error: Error) {
       },
     },
   })
+
   return defineMachine({ ...previous.definition, version: 2, previous, migrate: (): object => fail() })
 }
 
@@ -43,6 +44,7 @@ function play(State: typeof ReplicatedState, error: Error): unknown[] {
   const replicated = new ReplicatedState(throwing(error))
   const filling = Array.from({ length: 12 }, (_, key) => commands([keyed(key)], { first: 3 + key }))
   const failed = new Set<unknown>(['commands'])
+
   const steps = [opening, commands([['prepare'], ['fail']]), ...filling, tick(1e9)].flatMap((body) => {
     const { outcomes, failures } = replicated.apply(replicated.index + 1, body, incarnation(1))
     for (const each of [...failures, replicated.tryMigration().failure]) failed.add(each?.phase)
@@ -51,8 +53,10 @@ function play(State: typeof ReplicatedState, error: Error): unknown[] {
     restored.restore(replicated.snapshot())
     return [replicated.digest(), restored.digest(), ...codes]
   })
+
   assert.equal(failed, new Set(phases))
   assert.ok(steps.includes('$full'))
+
   return steps
 }
 
@@ -67,6 +71,7 @@ testRule(test, 'no digest and no limit depends on the text of an error', 'digest
 test('after a snapshot, a session has the whole message, and an idempotency key has its start', () => {
   const text = 'Sold out. '.repeat(100)
   const donor = new ReplicatedState(throwing(new Rejection('no', text)))
+
   donor.apply(1, opening, incarnation(1))
   donor.apply(2, commands([keyed(1)]), incarnation(1))
   const joiner = new ReplicatedState(throwing(new Rejection('no')))
@@ -76,6 +81,7 @@ test('after a snapshot, a session has the whole message, and an idempotency key 
     joiner.storedOutcomes(incarnation(1)).map((each) => each.type === 'rejected' && each.rejection.message),
     [text, text.slice(0, 400)],
   )
+
   joiner.apply(4, commands([['fail']], { first: 3, lowest: 3, timeMs: 1e9 }), incarnation(1))
   assert.not.ok(Buffer.from(joiner.snapshot()).includes('Sold out'), 'the message expires with its key')
 })

@@ -18,7 +18,9 @@ import type { MachineFailure } from './machine-failure.ts'
 
 test('a command whose reducer throws changes nothing, and the other commands are applied', () => {
   const ledger = new Ledger()
+
   const { outcomes, failures } = ledger.submit(['add', 1], ['crash'], ['add', 2], ['crash'], ['add', 4])
+
   assert.equal(
     outcomes.map((outcome) => (outcome.type === 'result' ? outcome.result : outcome.type)),
     [1, 'failed', 3, 'failed', 7],
@@ -53,11 +55,13 @@ test('a command sees no changes of an earlier command that fails, even if both a
       },
     },
   })
+
   const { outcomes, failures } = startedState(machine).apply(
     2,
     commands([['grow'], ['count'], ['grow'], ['crash']]),
     one,
   )
+
   assert.equal(
     outcomes.map((outcome) => (outcome.type === 'result' ? outcome.result : outcome.type)),
     ['failed', 2, 'failed', 'failed'],
@@ -75,9 +79,11 @@ test('a command sees no changes of an earlier command that fails, even if both a
 
 test('a caller gets the error from its own replica, and a snapshot does not contain it', () => {
   const ledger = new Ledger()
+
   const [, failed] = ledger.submit(['add', 1], ['crash']).outcomes
   assert.ok(failed?.type === 'failed')
   assert.match(String(failed.failure?.error), /a bug/)
+
   const restored = new ReplicatedState(defineMachine({ ...quiet, name: 'ledger' }))
   restored.restore(ledger.replicated.snapshot())
   const stored = restored.storedOutcomes(one)
@@ -98,8 +104,11 @@ function stateAfterThrowing(error: unknown): ReplicatedState {
       },
     },
   })
+
   const state = startedState(machine)
+
   assert.is(state.apply(2, commands([['fail']]), one).outcomes[0]?.type, 'failed')
+
   return state
 }
 
@@ -125,13 +134,17 @@ test('a reducer can throw an error whose properties throw when they are read', (
       },
     }),
   )
+
   for (const error of [proxy, ...secretive]) stateAfterThrowing(error)
 })
 
 test('a rejected promise that a reducer returns does not end the process', async () => {
   const machine = defineMachine({ ...quiet, reducers: { wait: () => Promise.reject(new Error('late')) } })
+
   const state = startedState(machine)
+
   assert.is(state.apply(2, commands([['wait']]), one).outcomes[0]?.type, 'failed')
+
   // An unhandled rejection would end this process.
   await new Promise(setImmediate)
 })
@@ -149,13 +162,16 @@ test('a snapshot can hold the deepest possible input, and a command fails if it 
       },
     },
   })
+
   const state = startedState(machine)
   const wraps = Array.from({ length: 20 }, () => ['wrap'] as const)
+
   const { outcomes } = state.apply(2, commands([['keep', nested(498)], ...wraps]), one)
   assert.equal(
     [outcomes[0], outcomes[1], outcomes.at(-1)].map((outcome) => outcome?.type),
     ['result', 'result', 'failed'],
   )
+
   const restored = new ReplicatedState(machine)
   restored.restore(state.snapshot())
   assert.is(restored.digest(), state.digest())
@@ -179,7 +195,9 @@ test('errors say what a reducer did wrong', () => {
 
 test('a timer whose function throws does not fire again, and the other timers fire', () => {
   const ledger = new Ledger()
+
   ledger.submit(['call', { at: 2000, command: 'crash' }], ['later', { key: 'a', at: 2000, by: 1 }])
+
   const { failures } = ledger.apply(tick(2000))
   assert.equal(failures.map(nameAndPhase), ['crash, timers'])
   assert.is(ledger.total, 1)
@@ -190,7 +208,9 @@ test('if onMembership throws, the state is unchanged, but the members are those 
   const ledger = new Ledger()
   const before = ledger.replicated.state
   const crowd = [1, 2, 3, 4, 5].map((nodeid) => process(nodeid))
+
   const { failures } = ledger.apply(view({ participants: crowd }))
+
   assert.equal(failures.map(nameAndPhase), ['onMembership, membership'])
   assert.is(ledger.replicated.state, before)
   assert.is(ledger.replicated.members.length, 5)
@@ -203,7 +223,9 @@ test('an exhausted stack undoes the entry and stops the replica', () => {
   const machine = defineMachine({ ...quiet, reducers: { add: (state) => (state.value += 1), recurse } })
   const state = startedState(machine)
   const before = state.snapshot()
+
   const error = errorOf(() => state.apply(2, commands([['add'], ['recurse']]), one))
+
   assert.is(error.code, 'MachineFailed')
   assert.match(error.message, /failed at entry 2, in the command 'recurse' .*call stack/)
   assert.equal(state.snapshot(), before)
@@ -227,7 +249,9 @@ test('an error in initial() is reported as MachineFailed', () => {
     throw new Error('no state')
   }
   const hopeless = defineMachine({ name: 'hopeless', version: 1, initial, reducers: {} })
+
   const error = errorOf(() => new ReplicatedState(hopeless))
+
   assert.is(error.code, 'MachineFailed')
   assert.match(error.message, /initial\(\) of machine 'hopeless' failed: no state/)
 })
@@ -260,9 +284,12 @@ const migrating = defineMachine({
 
 test('a trial migration does not change the state', () => {
   const replicated = new ReplicatedState(migrating)
+
   assert.equal(replicated.tryMigration(), { version: 3, failure: null }, 'before the first view')
+
   replicated.apply(1, view({ participants: [process(1)] }), one)
   assert.equal(replicated.tryMigration(), { version: 3, failure: null })
+
   replicated.apply(2, commands([['set', -1]]), incarnation(1))
   const before = replicated.snapshot()
   const { version, failure } = replicated.tryMigration()

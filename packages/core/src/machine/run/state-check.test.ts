@@ -69,6 +69,7 @@ test('checkState accepts every value that a snapshot can hold', () => {
     never: { date: new Date(Number.NaN) },
     bytes: new Uint8Array(3),
   }
+
   checkState(state, {})
 })
 
@@ -78,12 +79,14 @@ test('only parts that are new since the last state are checked', () => {
     map: new Map<unknown, unknown>([['a', { deep: {} }]]),
     same: { odd: () => 1 },
   }
+
   checkState({ ...old, list: [...old.list, { a: 2 }] }, old)
   const message = (state: object) => errorOf(() => checkState(state, old)).message
   assert.match(message({ ...old, list: [{ a: 1, f: () => 1 }] }), /^state\.list\[0\]\.f /)
   assert.match(message({ ...old, map: new Map([...old.map, ['b', () => 1]]) }), /^state\.map\.b /)
   assert.match(message({ ...old, map: new Map([...old.map, [() => 1, 1]]) }), /^state\.map .*is a function/)
   assert.match(message({ ...old, toString: Object.prototype.toString }), /^state\.toString .*is a function/)
+
   const holed = [...old.list]
   delete holed[0]
   assert.match(message({ ...old, list: holed }), /^state\.list .*named properties\. Remove items with splice/)
@@ -129,6 +132,7 @@ function applied(guard: boolean, ...submitted: Parameters<typeof commands>[0]) {
 test('if a command puts a function into the state, only that command fails, and not the one before it', () => {
   for (const guard of [true, false]) {
     const { replicated, outcomes, failures } = applied(guard, ['keep', 'number'], ['keep', 'function'])
+
     assert.equal(outcomes, ['result', 'failed'])
     assert.match(String(failures[0]?.error), /state\.kept cannot be restored/)
     assert.equal(replicated.state, { list: [], kept: 1 })
@@ -142,8 +146,10 @@ test('a command with an index far after the end of an array fails, and snapshots
     ['put', { at: 4_000_000_000, value: 'b' }],
     ['put', { at: 'name', value: 'c' }],
   )
+
   assert.equal(outcomes, ['result', 'failed', 'failed'])
   assert.equal(replicated.state, { list: ['a'], kept: null })
+
   replicated.snapshot()
 })
 
@@ -155,8 +161,10 @@ test('an array with one hole and one named property is refused, although its num
       ['put', { at: 1, value: 1 }],
       ['put', { at: -1, value: 1 }],
     )
+
     assert.equal(outcomes, ['failed', 'failed'])
     assert.equal(replicated.state, { list: [], kept: null })
+
     replicated.snapshot()
   }
 })
@@ -180,25 +188,31 @@ test('a command that makes a path with too many parts fails, but does not stop t
  */
 test('the next command can use the same draft, unless an object was put into the draft at any depth', () => {
   const draft = createDraft({ n: 1, list: [{ n: 1, deep: { m: 0 as unknown } }] })
+
   draft.n = 2
   for (const item of draft.list) item.n += 1
   assert.is(canServeAnotherCommand(draft), true)
+
   for (const item of draft.list) item.deep.m = {}
   assert.is(canServeAnotherCommand(draft), false)
 })
 
 test('changes within a Map or a Set put no object into the draft', () => {
   const draft = createDraft({ map: new Map([['a', { n: 1 }]]), set: new Set([1]) })
+
   for (const item of draft.map.values()) item.n += 1
   draft.set.add(2)
   assert.is(canServeAnotherCommand(draft), true)
+
   draft.map.set('b', { n: 2 })
   assert.is(canServeAnotherCommand(draft), false)
 })
 
 test('the next command needs a new draft if a part of the old one was put at a second place', () => {
   const draft = createDraft({ all: [{ n: 1 }], last: null as object | null })
+
   draft.last = draft.all[0] ?? null
+
   assert.is(canServeAnotherCommand(draft), false)
 })
 
@@ -208,7 +222,9 @@ test('checkDraft refuses a long array with holes, but accepts many new items', (
     change(draft.deep.list)
     return draft
   }
+
   checkDraft(changed((list) => list.push(...Array(20_000).fill(1))))
+
   const far = changed((list) => {
     list[4_000_000_000] = 1
   })
@@ -228,6 +244,7 @@ test('checkDraft refuses a new object with many holes or too many levels, at any
     map: new Map<string, unknown>(),
     set: new Set<unknown>(),
   }
+
   for (const [bad, message] of [
     [far, /with holes/],
     [deep, /nests deeper/],
@@ -253,7 +270,9 @@ const unfindable: readonly (() => object)[] = [
 test('a replica does not open if initial() returns a state with objects as keys or in a Set', () => {
   for (const make of unfindable) {
     const machine = defineMachine({ name: 'm', version: 1, initial: () => ({ kept: make() }), reducers: {} })
+
     const error = errorOf(() => new ReplicatedState(machine))
+
     assert.is(error.code, 'Unserializable')
     assert.match(error.message, /^initial\(\) of machine 'm' failed: state\.kept .*with an object/)
   }
@@ -271,7 +290,9 @@ test('the trial of a migration fails if the new state has objects as keys or in 
         migrate: () => ({ kept: make() }),
       }),
     )
+
     const { version, failure } = state.tryMigration()
+
     assert.is(version, 1)
     assert.match(String(failure?.error), /state\.kept .*with an object/)
   }

@@ -5,11 +5,14 @@ import { HashedMap } from './hashed-map.ts'
 type Pair = readonly [key: string, value: number]
 
 test('the fingerprint depends on the values, and not on their history', () => {
-  const [direct, indirect] = [new HashedMap<Pair>(), new HashedMap<Pair>()]
+  const direct = new HashedMap<Pair>()
+  const indirect = new HashedMap<Pair>()
+
   direct.put('a', ['a', 1])
   const first: Pair = ['a', 1]
   indirect.put('a', ['a', 2])
   assert.not.equal(indirect.fingerprint(), direct.fingerprint())
+
   indirect.put('a', first)
   indirect.put('b', ['b', 1])
   indirect.fingerprint()
@@ -22,10 +25,12 @@ test('the fingerprint depends on the values, and not on their history', () => {
 test('a fingerprint visits only the changed values', () => {
   let visited = 0
   const map = new HashedMap<Pair>((pair) => [visited++, pair][1])
+
   for (let place = 0; place < 100; place++) map.put(`${place}`, [`${place}`, 0])
   map.fingerprint()
   map.put('7', ['7', 1])
   map.fingerprint()
+
   assert.is(visited, 102)
 })
 

@@ -77,9 +77,11 @@ class Group extends TestGroup<StateOf<typeof till>> {
 test('a copy gets the first outcome, through any origin, in the same entry, and after a snapshot', () => {
   const group = new Group()
   const firsts = [keyed('a', 'add', -1), keyed('b', 'crashIfEmpty'), keyed('c', 'add', 5)]
+
   const outcomes = [['too-low', { sum: 0 }], 'failed', 5]
   assert.equal(group.send([...firsts, ...firsts]), [...outcomes, ...outcomes])
   assert.equal(group.send(firsts, { origin: 2 }), outcomes)
+
   group.restart()
   assert.equal(group.send(firsts), outcomes)
   assert.is(group.replicated.state.sum, 5)
@@ -87,14 +89,18 @@ test('a copy gets the first outcome, through any origin, in the same entry, and 
 
 test('a command that runs again, because a later one of its entry is rejected, is still the first copy', () => {
   const group = new Group()
+
   const sent = [keyed('a', 'add', 1), keyed('a', 'add', 1), ['add', -9], keyed('a', 'add', 1)] as const
+
   assert.equal(group.send(sent), [1, 1, ['too-low', { sum: 1 }], 1])
   assert.is(group.replicated.state.sum, 1)
 })
 
 test('a key belongs to its client and to one command', () => {
   const group = new Group()
+
   const reused = 'KeyReused unapplied'
+
   assert.equal(group.send([keyed('nk', 'add', 1), keyed('nk', 'add', 2)]), [1, reused])
   assert.equal(group.send([keyed('nk', 'add', 2), keyed('k', 'add', 1, { client: 'annn' })]), [reused, 2])
 })
@@ -102,9 +108,11 @@ test('a key belongs to its client and to one command', () => {
 test('a key without a deadline is kept for the stated time, and an idle group then drops it', () => {
   const group = new Group()
   const empty = group.replicated.snapshot().length
+
   group.send([keyed('k'.repeat(255), 'add', 1)])
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)], { timeMs: 61_000 }), [1])
   assert.is(group.replicated.nextTimerMs, 71_000)
+
   group.apply(tick(71_000))
   assert.is(group.replicated.nextTimerMs, null)
   assert.ok(group.replicated.snapshot().length < empty + 100)
@@ -113,10 +121,10 @@ test('a key without a deadline is kept for the stated time, and an idle group th
 
 test('with a deadline, no copy is applied as new, however late it comes', () => {
   const group = new Group()
-  const [applied, lost] = [
-    keyed('a', 'add', 1, { notAfterMs: 5000 }),
-    keyed('b', 'add', 1, { notAfterMs: 5000 }),
-  ]
+  const applied = keyed('a', 'add', 1, { notAfterMs: 5000 })
+
+  const lost = keyed('b', 'add', 1, { notAfterMs: 5000 })
+
   assert.equal(group.send([applied], { timeMs: 5000 }), [1])
   assert.equal(group.send([applied, lost], { timeMs: 5001 }), [1, 'CommandExpired unapplied'])
   assert.equal(group.send([applied, lost], { timeMs: 15_000 }), [1, 'CommandExpired unapplied'])
@@ -129,51 +137,64 @@ test('with a deadline, no copy is applied as new, however late it comes', () => 
 test('at its limit, a client gets no new keys, and loses no old ones', () => {
   const group = new Group()
   const send = (key: number, timeMs = 1000) => group.send([keyed(`${key}`, 'add', 1)], { timeMs })[0]
+
   const full = 'TooManyKeys unapplied'
   assert.equal(
     [1, 2, 3, 4, 5, 6, 7, 8, 9].map((key) => send(key)),
     [1, 2, 3, 4, 5, 6, 7, 8, full],
   )
+
   group.restart()
   assert.equal([send(9), send(1)], [full, 1])
   assert.equal(group.send([keyed('9', 'add', 1, { client: 'bob' }), ['add', 1]]), [9, 10])
+
   group.apply(tick(71_000))
   assert.is(send(9, 71_000), 11)
 })
 
 test('states that differ only in their keys have different digests', () => {
-  const [one, other] = [new Group(), new Group()]
+  const one = new Group()
+  const other = new Group()
+
   one.send([keyed('a', 'add', 1)])
   other.send([keyed('b', 'add', 1)])
+
   assert.is.not(one.replicated.digest(), other.replicated.digest())
 })
 
 test('the deepest result that a command can have is remembered', () => {
   const group = new Group()
   const sent = [keyed('a', 'nest', depthMax - 1)]
+
   const [first] = group.send(sent)
   assert.ok(Array.isArray(first))
+
   group.restart()
   assert.equal(group.send(sent), [first])
 })
 
 test('a forged key stops no replica', () => {
   const group = new Group()
+
   const good = ['ann', 'k', null, 1, 'add', 1]
   assert.equal(group.send([['$once', [...good, null, Number.NaN]]]), ['failed'])
+
   const forged = [0, 1, 2, 3, 4].flatMap((at) =>
     [{}, undefined, Number.NaN].map((bad) => good.with(at, bad as never)),
   )
   for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', good], ...forged]) {
     assert.equal(group.send([['$once', input]]), ['failed'])
   }
+
   group.restart()
 })
 
 test('the history shows the first copy as an ordinary command, and no other', () => {
   const group = new Group()
+
   group.send([keyed('a', 'add', 2), keyed('a', 'add', 2)])
   group.send([keyed('a', 'add', 2)])
+
   const records = group.history.entries.flatMap(({ calls }) => group.history.decodeRecords(calls, 1))
   assert.equal(
     records.filter(({ kind }) => kind === 'command').map(({ name, input }) => [name, input]),
@@ -185,8 +206,10 @@ test('a rejection is forgotten only if each copy in its entry has named it in re
   const group = new Group()
   const take = (key: string, retryOn: string | null = 'too-low') =>
     keyed(key, 'add', -1, { retryOn, client: key })
+
   group.send([take('a'), take('b', 'other'), take('c'), take('c', null), take('d', null), take('d')])
   group.send([['add', 5]])
+
   const rejected = ['too-low', { sum: 0 }]
   for (const _ of [1, 2]) {
     assert.equal(group.send([...'abcd'].map((key) => take(key))), [4, rejected, rejected, rejected])
@@ -199,7 +222,9 @@ const expired = 'CommandExpired unknown'
 
 test('a client id keeps only its last outcome, and its expiry survives a snapshot', () => {
   const group = new Group()
+
   group.send([numbered(1, -1)])
+
   for (let sequence = 2; sequence <= 100; sequence++) {
     const command = numbered(sequence, 1, { notAfterMs: 5000 + sequence })
     assert.equal(
@@ -207,10 +232,12 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
       [sequence - 1, sequence - 1],
     )
   }
+
   // Until the next digest, `nextTimerMs` may be too early.
   group.replicated.digest()
   const { nextTimerMs, memory } = group.replicated
   group.restart()
+
   assert.equal([group.replicated.nextTimerMs, group.replicated.memory], [nextTimerMs, memory])
   assert.equal(group.send([numbered(100), numbered(100, 2), numbered(1, 1, { client: 'bob' })]), [
     99,
@@ -221,21 +248,29 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
 
 unlessSample(test)('the state does not depend on when a replica has taken digests and snapshots', () => {
   const choose = choiceFrom(85)
-  const [busy, idle] = [new Group(), new Group()]
+  const busy = new Group()
+  const idle = new Group()
+
   for (let sequence = 1, timeMs = 1000; sequence <= 1000; sequence++, timeMs += choose(2000)) {
     const options = { client: `${choose(20)}`, notAfterMs: timeMs + choose(20_000) }
+
     const sent = [numbered(sequence - choose(2), choose(5) - 2, options)]
+
     assert.equal(idle.send(sent, { timeMs }), busy.send(sent, { timeMs }))
     assert.equal(idle.replicated.memory, busy.replicated.memory)
     assert.ok((idle.replicated.nextTimerMs ?? 0) <= (busy.replicated.nextTimerMs ?? 0))
+
     busy.restart()
   }
+
   assert.equal(idle.replicated.snapshot(), busy.replicated.snapshot())
 })
 
 test('a forgotten rejection does not hide the command before it in its entry', () => {
   const group = new Group()
+
   group.send([numbered(1), numbered(2, -9, { retryOn: 'too-low' })])
+
   assert.equal(group.send([numbered(1)]), [1])
 })
 
@@ -252,8 +287,10 @@ for (const [fault, timeMs] of [
   testRule(test, `a copy does not run after ${timeMs} ms`, fault, (State) => {
     const group = new Group(State)
     const patient = numbered(1, 1, { notAfterMs: 50_000 })
+
     group.send([patient, numbered(2)])
     group.send([['add', 0]], { timeMs })
+
     assert.equal(group.send([patient], { timeMs }), [expired])
   })
 }

@@ -64,6 +64,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
    */
   advance(ms: number, delayMs = 0): void {
     const untilMs = this.nowMs + ms
+
     for (;;) {
       const atMs = Math.max(
         this.replicated.nextTimerMs ?? Number.POSITIVE_INFINITY,
@@ -73,6 +74,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
       this.apply(tick(atMs))
       this.ticks += 1
     }
+
     this.nowMs = untilMs
   }
 
@@ -92,8 +94,10 @@ test('a lease expires after its TTL, with a pulse each second of its last half o
     [3_600_000, 31],
   ] as const) {
     const group = new Group()
+
     group.set('a', { ttlMs })
     group.advance(2 * ttlMs)
+
     equal(
       [group.replicated.state.fired, group.ticks, group.replicated.nextTimerMs],
       [[['a', ttlMs]], ticks, null],
@@ -103,21 +107,26 @@ test('a lease expires after its TTL, with a pulse each second of its last half o
 
 test('a lease that is renewed in time causes no TICK, and neither does a distant one', () => {
   const group = new Group()
+
   group.set('distant', { ttlMs: 3_600_000 })
   for (let count = 0; count < 100; count++) {
     group.set('renewed', { ttlMs: 15_000 })
     group.advance(5_000)
   }
+
   equal([group.ticks, group.expiry('distant')], [0, 3_600_000])
 })
 
 test('a renewal never shortens a lease, unless the lease is cancelled first', () => {
   const group = new Group()
+
   group.set('a', { ttlMs: 10_000 })
   group.set('a', { ttlMs: 1_000 })
   is(group.expiry('a'), 10_000)
+
   group.submit('cancel', 'a')
   is(group.replicated.nextTimerMs, null)
+
   group.set('a', { ttlMs: 1_000 })
   is(group.expiry('a'), 1_000)
 })
@@ -130,6 +139,7 @@ test('an invalid TTL fails the command', () => {
 
 test('a stall postpones leases, but no other timers', () => {
   const group = new Group()
+
   group.set('lease', { ttlMs: 5_000 })
   group.set('missed', { afterMs: 5_000 })
   group.set('later', { afterMs: 8_500 })
@@ -139,6 +149,7 @@ test('a stall postpones leases, but no other timers', () => {
     [...listTimers(group.replicated, '')].map(({ key, dueMs }) => `${key} ${dueMs}`),
     ['later 8500', 'lease 9000'],
   )
+
   group.advance(2_000)
   equal(group.replicated.state.fired, [
     ['missed', 5_000],
@@ -149,10 +160,12 @@ test('a stall postpones leases, but no other timers', () => {
 
 test('snapshots and migrations keep the stalls, and the entry of a migration can end one', () => {
   const group = new Group()
+
   group.set('a', { ttlMs: 5_000 })
   group.stall(8_000)
   group.restart()
   is(group.expiry('a'), 11_000)
+
   group.nowMs += 10_000
   group.install(2)
   is(group.expiry('a'), 21_000)
@@ -160,18 +173,22 @@ test('snapshots and migrations keep the stalls, and the entry of a migration can
 
 test('an entry that throws postpones nothing', () => {
   const group = new Group()
+
   group.set('a', { ttlMs: 5_000 })
   const digest = group.replicated.digest()
   group.nowMs = 8_000
+
   throws(() => group.submit('unknown'))
   equal([group.expiry('a'), group.replicated.digest()], [5_000, digest])
 })
 
 test('neither slow commits nor a backlog of due leases count as a stall', () => {
   const group = new Group()
+
   for (let key = 0; key < 20; key++) group.set(`${key}`, { ttlMs: 4_100 })
   group.set('last', { ttlMs: 20_100 })
   group.advance(21_000, 900)
+
   equal([group.replicated.state.fired.length, group.replicated.state.fired.at(-1)], [21, ['last', 20_100]])
 })
 
@@ -182,8 +199,10 @@ testRule(
   (Replicated) => {
     for (const commitMs of [1_499, 1_500, 1_600, 5_000, 60_000]) {
       const group = new Group(Replicated)
+
       group.set('a', { ttlMs: 10_000 })
       group.advance(10_000 + 12 * commitMs, commitMs)
+
       is(group.replicated.state.fired.length, 1, `commits of ${commitMs} ms`)
     }
   },
@@ -191,25 +210,33 @@ testRule(
 
 testRule(test, 'epochs that commit nothing do not use up a lease', 'views-use-up-leases', (Replicated) => {
   const group = new Group(Replicated)
+
   group.set('a', { ttlMs: 10_000 })
   for (group.nowMs = 3_000; group.nowMs < 100_000; group.nowMs += 3_000) group.install(1)
+
   equal(group.replicated.state.fired, [])
 })
 
 test('with random stalls, a lease lasts for its TTL at least, and at most for the stalls longer', () => {
   for (let seed = 0; seed < (isSample ? 10 : 50); seed++) {
-    const [choose, group] = [choiceFrom(seed), new Group()]
+    const choose = choiceFrom(seed)
+    const group = new Group()
     const bounds = new Map<string, { min: number; max: number }>()
     for (let step = 0; step < 60; step++) {
-      const [key, ms, kind] = [`${choose(5)}`, choose(8_000), choose(5)]
+      const key = `${choose(5)}`
+      const ms = choose(8_000)
+      const kind = choose(5)
+
       if (kind === 0) {
         // Up to one pulse before the stall counts as a part of it.
         for (const each of bounds.values()) each.max += ms + 1_000
         group.stall(ms)
         group.advance(0)
-      } else if (kind === 1) group.restart()
-      else if (kind === 2) group.advance(ms)
-      else {
+      } else if (kind === 1) {
+        group.restart()
+      } else if (kind === 2) {
+        group.advance(ms)
+      } else {
         group.set(key, { ttlMs: ms + 1 })
         const { min = 0, max = 0 } = bounds.get(key) ?? {}
         bounds.set(key, {
@@ -217,6 +244,7 @@ test('with random stalls, a lease lasts for its TTL at least, and at most for th
           max: Math.max(max, group.nowMs + ms + 1),
         })
       }
+
       checkExpiries(group, bounds, `seed ${seed}, step ${step}`)
     }
   }

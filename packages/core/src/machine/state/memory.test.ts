@@ -92,16 +92,20 @@ const asUser = ([name, input]: Submitted): Submitted => [
 for (const kind of ['row', 'map', 'timer', 'effect']) {
   test(`a full state takes no new ${kind}, but replaces and deletes one`, () => {
     const group = new Group(40_000)
+
     const emptyBytes = group.replicated.memory.bytes
     assert.equal(
       group.fill((key) => [kind, key]),
       [4, 'memory-full'],
     )
+
     const restored = new ReplicatedState(shelf)
     restored.restore(group.replicated.snapshot())
     assert.equal(restored.memory, group.replicated.memory)
+
     group.restore()
     assert.equal(group.send([['count'], [kind, 'new'], [kind, '0']]), ['result', 'memory-full', 'result'])
+
     group.send([...'0123'].map((key) => ['remove', key]))
     assert.is(group.replicated.memory.bytes, emptyBytes)
     assert.equal(group.send([[kind, 'new']]), ['result'])
@@ -115,6 +119,7 @@ testRule(test, 'the limit applies within an entry', 'state-grows-without-limit',
 
 test('`clear` frees the memory of a table, unless it is undone', () => {
   const group = new Group(5_000)
+
   const codes = group.send([
     ['row', 'a'],
     ['clear', true],
@@ -122,11 +127,13 @@ test('`clear` frees the memory of a table, unless it is undone', () => {
     ['clear', false],
     ['row', 'c'],
   ])
+
   assert.equal(codes, ['result', 'no', 'memory-full', 'result', 'result'])
 })
 
 test('timers and commands with `allowGrowth` add to a full state', () => {
   const group = new Group(5_000)
+
   assert.equal(
     group.send([
       ['timer', 'a'],
@@ -135,6 +142,7 @@ test('timers and commands with `allowGrowth` add to a full state', () => {
     ]),
     ['result', 'result', 'memory-full'],
   )
+
   group.report(2, 1)
   assert.equal(group.apply(tick(5_000)).failures, [])
   assert.is((group.replicated.state as { rows: Table<string> }).rows.size, 2)
@@ -153,12 +161,15 @@ testRule(
   'absent-voter-loses-limit',
   (State) => {
     const group = new Group(200, State)
+
     group.report(1, 300)
     group.report(3, 100)
     assert.is(group.replicated.memory.bytesMax, 200)
+
     const alone = view({ participants: [process(1)] })
     group.apply({ ...alone, voters: { nodeids: [1, 2], policy: 'majority' } })
     assert.is(group.replicated.memory.bytesMax, 200)
+
     group.apply(alone)
     assert.is(group.replicated.memory.bytesMax, 300)
   },
@@ -191,10 +202,12 @@ testRule(
   'keys-without-total',
   (State) => {
     const group = new Group(20e6, State)
+
     assert.equal(
       group.fill((name) => keyed(`user:${name}`, 'key')),
       [50, '$full'],
     )
+
     group.restore()
     assert.equal(group.send([keyed('user:new', 'key'), keyed('user:0', 'key')]), ['$full', 'result'])
     assert.equal(
@@ -205,9 +218,11 @@ testRule(
       group.fill((name) => keyed(name, 'other', true)),
       [50, '$full'],
     )
+
     const { memory } = group.replicated
     group.restore()
     assert.equal(group.replicated.memory, memory)
+
     group.apply(tick(1e7))
     assert.equal(group.replicated.memory.idempotencyPools, { users: 0, operators: 0, clients: 0 })
     assert.equal(group.send([keyed('user:new', 'key'), keyed('new', 'key')]), ['result', 'result'])
@@ -224,7 +239,9 @@ test('each client leaves as much room for the keys of others as it uses', () => 
 
 test('clients that overfill their total in one entry take no room from operators', () => {
   const group = new Group(20e6)
+
   group.send(Array.from({ length: 160 }, (_, key) => keyed('root', `${key}`)))
+
   assert.equal(group.send([keyed('root', 'a'), keyed('root', 'b', true)]), ['$full', 'result'])
 })
 

@@ -73,14 +73,17 @@ export class NaiveState<State> {
         ({ nodeid, pid, incarnation }) =>
           nodeid === session.nodeid && pid === session.pid && incarnation === session.origin,
       )
+
     this.sessions = this.sessions.filter(
       (session) =>
         (session.awaySinceMs === null || this.timeMs - session.awaySinceMs <= this.#sessionTimeoutMs) &&
         (isThere(session) || !members.some(({ nodeid }) => nodeid === session.nodeid)),
     )
+
     for (const session of this.sessions) {
       session.awaySinceMs = isThere(session) ? null : (session.awaySinceMs ?? this.timeMs)
     }
+
     for (const { nodeid, pid, incarnation: origin } of participants) {
       if (!this.sessions.some((session) => session.origin === origin)) {
         this.sessions.push({ origin, nodeid, pid, index, lowest: 1, awaySinceMs: null, responses: new Map() })
@@ -98,10 +101,12 @@ export class NaiveState<State> {
     for (const responded of session.responses.keys()) {
       if (responded < session.lowest) session.responses.delete(responded)
     }
+
     if (number < session.lowest) return `${number} ignored`
     for (let lower = session.lowest; lower < number; lower++) {
       if (!session.responses.has(lower)) return `${number} passed-over`
     }
+
     const response = session.responses.get(number) ?? this.#run(command)
     session.responses.set(number, response)
     return `${number} ${response}`
@@ -115,6 +120,7 @@ export class NaiveState<State> {
       timers = timers.filter((timer) => timer.key !== key)
       if (atMs !== null && sent !== undefined) timers.push({ key, atMs, sent })
     }
+
     try {
       const result = this.#reducers[name]?.(state, decode(encode(input)), schedule)
       Object.assign(this, { state, timers })

@@ -129,8 +129,10 @@ function scheduleBy(ctx: Context): NaiveSchedule {
 /** Generates log entries as they could occur in a cluster. */
 class RandomLog {
   readonly #choose: (count: number) => number
+
   /** Highest command number that each process has used. */
   readonly #lastNumbers = new Map<number, number>()
+
   #timeMs = 100
 
   constructor(choose: (count: number) => number) {
@@ -197,16 +199,20 @@ function play(seed: number): void {
   const replicated = new ReplicatedState(machine)
   let follower = new ReplicatedState(machine)
   const naive = new NaiveState(initial(), sharedReducers(naiveReject), sessionTimeoutMs)
+
   for (let index = 1; index <= entriesPerRun; index++) {
     const [body, sent] = log.next(naive.sessions)
     const own = body.type === 'commands' ? body.origin : incarnation(1)
     const outcomes = replicated.apply(index, body, own).outcomes.map(describe)
+
     applyWithPauses(follower, body, () => choose(200))
     const where = `seed ${seed}, entry ${index}`
     assert.equal(outcomes, naive.apply(index, body, sent), where)
     assert.equal(replicated.state, naive.state, where)
+
     compareRest(replicated, naive, where)
     assert.is(follower.digest(), replicated.digest(), where)
+
     if (choose(10) === 0) follower = restored(follower)
     count(outcomes)
   }
@@ -218,6 +224,7 @@ function applyWithPauses(replicated: ReplicatedState, body: EntryBody, drawCostM
   const before = look()
   let workMs = 0
   const pacer = new Pacer(() => (workMs += drawCostMs()))
+
   for (const _ of replicated.applyInSteps(replicated.index + 1, body, incarnation(99), pacer)) {
     assert.equal(look(), before)
     count(['entry paused'])
@@ -227,8 +234,10 @@ function applyWithPauses(replicated: ReplicatedState, body: EntryBody, drawCostM
 
 function compareRest(replicated: ReplicatedState, naive: NaiveState<State>, where: string): void {
   const timersMs = naive.timers.map(({ atMs }) => atMs)
+
   assert.is(replicated.nextTimerMs, timersMs.length === 0 ? null : Math.min(...timersMs), where)
   assert.is(replicated.timeMs, naive.timeMs, where)
+
   for (const nodeid of [1, 2, 3, 11, 12, 13]) {
     const session = naive.sessions.find(({ origin }) => origin === nodeid)
     assert.is(replicated.session(incarnation(nodeid)), session?.index ?? 0, where)

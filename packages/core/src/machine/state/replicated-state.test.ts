@@ -23,14 +23,17 @@ test('the commands of a batch are applied in order, each with its result', () =>
 
 test('a caller gets the code, message and data of a rejection, and the rest of the batch is applied', () => {
   const ledger = new Ledger()
+
   const { outcomes, events } = ledger.submit(['add', 5], ['spoil', { code: 'no', by: 3 }], ['add', 1])
   assert.equal(
     outcomes.map(({ type }) => type),
     ['result', 'rejected', 'result'],
   )
+
   const rejected = outcomes[1]
   assert.ok(rejected?.type === 'rejected')
   assert.instance(rejected.rejection, Rejection)
+
   const { code, message, data } = rejected.rejection
   assert.equal([code, message, data], ['no', 'spoiled it', { by: 3 }])
   assert.is(ledger.total, 6)
@@ -39,23 +42,29 @@ test('a caller gets the code, message and data of a rejection, and the rest of t
 
 test('a rejected command does not change objects that earlier commands of its batch have added', () => {
   const ledger = new Ledger()
+
   ledger.submit(['push', { n: 1 }], ['raise', 1], ['spoil', { code: 'no', by: 1 }], ['raise', 10])
+
   assert.equal(ledger.replicated.state.items, [{ n: 12 }])
 })
 
 test('a rejected command schedules, cancels and emits nothing', () => {
   const ledger = new Ledger()
+
   ledger.submit(['later', { key: 'later', at: 4000, by: 7 }])
   const { events } = ledger.submit(['tell', 'a'], ['spoil', { code: 'no', by: 1 }], ['tell', 'b'])
   assert.equal(events, ['a', 'b'])
   assert.is(ledger.replicated.nextTimerMs, 4000)
+
   ledger.apply(tick(6000))
   assert.is(ledger.total, 7)
 })
 
 test('a command can change an object that came from a frozen constant, without changing the constant', () => {
   const ledger = new Ledger()
+
   ledger.submit(['pushFrozen'], ['raise', 1], ['pushFrozen'], ['raise', 1])
+
   assert.equal(ledger.replicated.state.items, [{ n: 2 }, { n: 1 }])
   assert.is(frozenItem.n, 0)
 })
@@ -82,33 +91,42 @@ test('a command has the same effect alone and in a batch', () => {
         },
       },
     })
+
     const replicated = startedState(machine)
     let first = 1
     for (const batch of batches) {
       replicated.apply(replicated.index + 1, commands(batch, { first }), one)
       first += batch.length
     }
+
     return replicated.state
   }
+
   const sent: Submitted[] = [['reset'], ['add'], ['raise'], ['reset']]
   const expected = { form: { count: 0 }, forms: [{ count: 1 }], last: { count: 0 } }
+
   for (const batches of [[sent], sent.map((each) => [each])]) assert.equal(play(batches), expected)
 })
 
 test('results and events are frozen copies', () => {
   const ledger = new Ledger()
+
   const [pushed] = ledger.results(['push', { n: 1 }], ['raise', 5]) as [Item[]]
   assert.equal(pushed, [{ n: 1 }])
   assert.throws(() => pushed.push({ n: 2 }), /not extensible/)
+
   const { events } = ledger.submit(['tell', { deep: { n: 1 } }])
   assert.ok(Object.isFrozen((events[0] as { deep: object }).deep))
 })
 
 test('random numbers are equal on every replica, even after rejections, and differ between commands', () => {
-  const [first, second] = [new Ledger(), new Ledger()]
+  const first = new Ledger()
+  const second = new Ledger()
   const sent: Submitted[] = [['draw'], ['draw'], ['spoil', { code: 'no', by: 1 }], ['draw']]
+
   const drawn = first.results(...sent)
   assert.equal(second.results(...sent), drawn)
+
   const all = [...drawn, ...first.results(['draw'])].map((draw) => JSON.stringify(draw))
   assert.is(new Set(all).size, 5)
 })
@@ -123,11 +141,13 @@ test('random numbers differ between groups, from the first entry on', () => {
       state.ids.push(ctx.id())
     },
   })
+
   const ids = [1, 2].map((life) => {
     const replicated = new ReplicatedState(drawing)
     replicated.apply(1, view({ participants: [process(1, life)] }), one)
     return replicated.state.ids[0]
   })
+
   assert.is.not(ids[0], ids[1])
 })
 
@@ -138,20 +158,25 @@ test('logs with the same beginning draw different random numbers after different
     ledger.apply(view({ participants: [process(1), process(2, 10 + life)] }))
     return [before, ...ledger.results(['draw'])]
   })
+
   assert.equal(draws[0]?.[0], draws[1]?.[0])
   assert.not.equal(draws[0]?.[1], draws[1]?.[1])
 })
 
 test('ctx has the index of the entry, the cluster time and the origin', () => {
   const ledger = new Ledger()
+
   ledger.apply(tick(3000))
   ledger.apply(commands([['look']], { timeMs: 2000 }))
+
   assert.equal(ledger.replicated.state.seen.at(-1), { index: 3, now: 3000, origin: 1 })
 })
 
 test('ctx throws when it is used after its reducer has ended', () => {
   const ledger = new Ledger()
+
   ledger.submit(['keep'])
+
   assert.match(errorOf(() => kept?.random()).message, /ctx\.random was called after its reducer had returned/)
 })
 
@@ -169,12 +194,16 @@ test('each command has a higher revision than all before it, also after a snapsh
       },
     },
   })
-  const [replicated, restored] = [new ReplicatedState(machine), new ReplicatedState(machine)]
+
+  const replicated = new ReplicatedState(machine)
+  const restored = new ReplicatedState(machine)
   const { incarnation: own } = process(1)
+
   replicated.apply(1, view({ participants: [process(1)] }), own)
   replicated.apply(2, commands([false, true, false].map((mayFail) => ['look', mayFail])), own)
   restored.restore(replicated.snapshot())
   for (const each of [replicated, restored]) each.apply(3, commands([['look', false]], { first: 4 }), own)
+
   const { seen } = replicated.state
   assert.equal(
     seen,
@@ -200,8 +229,10 @@ test('ctx can be destructured', () => {
       },
     },
   })
+
   const replicated = startedState(machine)
   const { events } = replicated.apply(2, commands([['look']]), process(1).incarnation)
+
   assert.equal(events, [2])
   assert.ok(replicated.state.seen > 36)
 })
@@ -220,11 +251,13 @@ test('a command fails if it throws an object that is no Error, or if its result 
       },
     },
   })
+
   const failure = (command: string) => {
     const replicated = startedState(machine)
     return errorOf(() => throwFailure(replicated.apply(2, commands([[command]]), process(1).incarnation)))
       .message
   }
+
   assert.match(failure('symbol'), /The result of 'symbol': The value itself is a symbol/)
   assert.match(failure('key'), /the key must be a string/)
   assert.match(failure('thrown'), /^thrown: .*reason: 'no text of its own'/)
@@ -232,7 +265,9 @@ test('a command fails if it throws an object that is no Error, or if its result 
 
 test('onMembership gets the processes that joined and left', () => {
   const ledger = new Ledger()
+
   ledger.apply(view({ participants: [process(1), process(3)] }))
+
   assert.equal(ledger.replicated.state.seen, [
     { joined: [1, 2], left: [], at: 1 },
     { joined: [3], left: [2], at: 2 },
@@ -245,11 +280,13 @@ test('onMembership gets the processes that joined and left', () => {
 
 test('after an entry that changes nothing, `state` is still the same object', () => {
   const ledger = new Ledger()
+
   ledger.submit(['add', 1])
   const { state } = ledger.replicated
   ledger.submit(['add', 0])
   ledger.submit(['spoil', { code: 'no', by: 1 }])
   ledger.apply(tick(1))
+
   assert.is(ledger.replicated.state, state)
 })
 
@@ -260,6 +297,7 @@ test('a large command updates the fingerprint of the state at once, so that the 
     return Reflect.get(target, key)
   }
   const watched = new Proxy(Array.from({ length: 1000 }, String), { get })
+
   Object.freeze(watched)
   const machine = defineMachine({
     name: 'watched',
@@ -271,13 +309,16 @@ test('a large command updates the fingerprint of the state at once, so that the 
       },
     },
   })
+
   const looksAfter = (act: () => void): number => {
     looks = 0
     act()
     return looks
   }
+
   const replicated = new ReplicatedState(machine, { guard: false })
   replicated.apply(1, view({ participants: [process(1)] }), one)
+
   const add = (index: number, text: string) => () =>
     void replicated.apply(index, commands([['add', text]], { first: index - 1 }), one)
   const little = looksAfter(add(2, 'x'))

@@ -33,15 +33,18 @@ function start(State = ReplicatedState) {
     replicated.apply(replicated.index + 1, body, incarnation(1))
     return replicated.state.revision
   }
+
   install(0, 0)
   return { replicated, install }
 }
 
 test('revisions start at the time in microseconds, and jump to it only in a new generation', () => {
   const { replicated, install } = start()
+
   const seen = [0, 7, 7].map((generation, place) =>
     [install(generation, place + 1), replicated.state.firstRevision].map((each) => each - 1000 * startMs),
   )
+
   equal(seen, [
     [2, 1],
     [2001, 2001],
@@ -56,11 +59,14 @@ testRule(test, 'revisions rise in every sequence of forces and restores', 'revis
       const { replicated, install } = start(State)
       let last = install(0, minuteMs, aheadMs)
       const backup = replicated.snapshot()
+
       for (let step = 0; step < 4; step++) {
         if (restores & (1 << step)) replicated.restore(backup)
+
         const revision = install(step + 1, (step + 1) * 10 * minuteMs, aheadMs)
         // The lost entries can have had 500,000 commands in each second.
         ok(revision > last + 500 * 10 * minuteMs, `restores ${restores.toString(2)}, step ${step}`)
+
         last = revision
       }
     }

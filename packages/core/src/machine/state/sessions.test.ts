@@ -18,7 +18,9 @@ const many = 1000
 
 test('a session applies commands in the order of their numbers, without a gap', () => {
   const opened = newSession()
+
   assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 1, to: 4 })
+
   opened.add(['a', 'b', 'c'])
   assert.equal(opened.dueRange({ first: 2, count: 4, lowest: 1 }, many), { from: 4, to: 6 })
   assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
@@ -37,6 +39,7 @@ test('a session does not apply more open commands than the limit allows', () => 
 
 test('a session keeps answers until they are confirmed, and an old message confirms nothing', () => {
   const opened = newSession()
+
   opened.add(['a', 'b', 'c'])
   opened.confirm(3)
   opened.confirm(2)
@@ -45,6 +48,7 @@ test('a session keeps answers until they are confirmed, and an old message confi
     ['ignored', 'ignored', 'completed', 'passed-over'],
   )
   assert.is(opened.responseTo(3), 'c')
+
   opened.confirm(9)
   assert.is(opened.next, 9)
   assert.equal(opened.responses, [])
@@ -65,6 +69,7 @@ class NaiveSession {
         ran.push(number)
       }
     }
+
     return ran
   }
 
@@ -77,12 +82,18 @@ class NaiveSession {
 test('a session and a naive model apply the same commands of random proposals', () => {
   const choose = choiceFrom(11)
   for (let run = 0; run < 2000; run++) {
-    const [ours, naive] = [newSession(), new NaiveSession()]
+    const ours = newSession()
+    const naive = new NaiveSession()
+
     for (let step = 0; step < 12; step++) {
-      const [first, count, lowest] = [1 + choose(20), 1 + choose(6), 1 + choose(8)]
+      const first = 1 + choose(20)
+      const count = 1 + choose(6)
+      const lowest = 1 + choose(8)
       const { from, to } = ours.dueRange({ first, count, lowest }, many)
+
       ours.confirm(lowest)
       ours.add(Array.from({ length: to - from }, (_, place) => from + place))
+
       assert.equal(
         naive.propose(first, count, lowest),
         Array.from({ length: to - from }, (_, place) => from + place),
@@ -92,7 +103,9 @@ test('a session and a naive model apply the same commands of random proposals', 
   }
 })
 
-const [one, two, three] = [process(1), process(2), process(3)]
+const one = process(1)
+const two = process(2)
+const three = process(3)
 const limits = { ...defaultMachineLimits, sessionTimeoutMs: 100 }
 
 interface TableFixture {
@@ -112,52 +125,64 @@ function newTable(sessionsMax = 10): TableFixture {
 
 test('a session opens for each participant that has none', () => {
   const { see, sessions } = newTable()
+
   see(1, { participants: [one, two] })
   see(5, { participants: [one, three], bystanders: [two] })
+
   assert.equal(sessions(), ['1 since 1', '2 since 1', '3 since 5'])
 })
 
 test('a session ends when the view contains its node, but not its process', () => {
   const { see, sessions } = newTable()
+
   see(1, { participants: [one, two] })
   see(2, { participants: [one], bystanders: [process(2, 9)] })
+
   assert.equal(sessions(), ['1 since 1'])
 })
 
 test('a session ends when its process has another incarnation, but not when the incarnation is unknown', () => {
   const { see, sessions, table } = newTable()
+
   see(1, { participants: [one, two] })
   const withoutTwo = view({ participants: [one] })
   const unknown = { nodeid: two.nodeid, pid: two.pid, incarnation: 0 as const }
   table.applyView(2, { ...withoutTwo, members: [...withoutTwo.members, unknown] }, 0, limits)
   assert.equal(sessions(), ['1 since 1', '2 since 1'])
+
   see(3, { participants: [one, { ...two, incarnation: three.incarnation }] })
   assert.equal(sessions(), ['1 since 1', '3 since 3'])
 })
 
 test('a session survives an absence up to the session timeout', () => {
   const { see, sessions } = newTable()
+
   see(1, { participants: [one, two], timeMs: 0 })
   see(2, { participants: [one], timeMs: 50 })
   see(3, { participants: [one, two], timeMs: 150 })
   see(4, { participants: [one], timeMs: 1000 })
   see(5, { participants: [one], timeMs: 1100 })
+
   assert.equal(sessions(), ['1 since 1', '2 since 1'])
 })
 
 test('a session ends after an absence longer than the timeout, and a new one opens in the same entry', () => {
   const { see, sessions } = newTable()
+
   see(1, { participants: [one, two], timeMs: 0 })
   see(2, { participants: [one], timeMs: 50 })
   see(3, { participants: [one, two], timeMs: 151 })
+
   assert.equal(sessions(), ['1 since 1', '2 since 3'])
 })
 
 test('beyond the limit, the processes that have been absent longest lose their sessions', () => {
   const { see, sessions } = newTable(2)
+
   see(1, { participants: [one, two], timeMs: 0 })
   see(2, { participants: [two], timeMs: 1 })
   see(3, { participants: [three], timeMs: 2 })
+
   assert.equal(sessions(), ['2 since 1', '3 since 3'])
 })
 
@@ -167,7 +192,9 @@ test('the role of a member follows the voters, also if the member does not parti
   const members = [one, process(2, 2, 'standby'), learner]
   const voters = { nodeids: [2, 3], policy: 'majority' } as const
   const after = { ...view({ participants: members.slice(1), bystanders: [one] }), voters }
+
   const roles = diffMembership(members.map(member), after).members.map(({ role }) => role)
+
   assert.equal(roles, ['standby', 'voter', 'learner'])
 })
 
@@ -194,13 +221,16 @@ test('a member that misses a round stays, and a process that never took part is 
 test('a process that has restarted since the last view is reported as left and as joined', () => {
   const again = { ...two, incarnation: learner.incarnation }
   const change = diffMembership(before, view({ participants: [one, again] }))
+
   const left = [{ ...member(two), reason: 'process-died' }]
+
   assert.equal([change.left, change.joined], [left, [member(again)]])
 })
 
 test('a member leaves with the reason in the VIEW entry, or with node-lost if the entry has none', () => {
   const reasonWith = (left: readonly Departed<Process>[]) =>
     diffMembership(before, view({ participants: [one], left })).left.map(({ reason }) => reason)
+
   assert.equal(reasonWith([{ ...two, reason: 'left' }]), ['left'])
   assert.equal(reasonWith([{ ...two, incarnation: learner.incarnation, reason: 'left' }]), ['node-lost'])
   assert.equal(reasonWith([]), ['node-lost'])
@@ -213,21 +243,26 @@ test('a repeated command is applied once and gets its first answer again', () =>
     ['spoil', { code: 'no', by: 1 }],
   ])
   const first = ledger.apply(body).outcomes
+
   ledger.submit(['add', 100])
+
   assert.equal(ledger.apply(body).outcomes, first)
   assert.is(ledger.total, 5)
 })
 
 test('commands after a gap are passed over, and commands below the lowest open number are ignored', () => {
   const ledger = new Ledger()
+
   const gap = ledger.apply(commands([['add', 1]], { first: 2 })).outcomes
   assert.equal(gap, [{ type: 'passed-over', number: 2 }])
+
   ledger.apply(
     commands([
       ['add', 1],
       ['add', 1],
     ]),
   )
+
   const below = ledger.apply(
     commands(
       [
@@ -238,6 +273,7 @@ test('commands after a gap are passed over, and commands below the lowest open n
       { lowest: 2 },
     ),
   ).outcomes
+
   assert.equal(
     below.map(({ type }) => type),
     ['ignored', 'result', 'result'],
@@ -247,7 +283,9 @@ test('commands after a gap are passed over, and commands below the lowest open n
 
 test('commands of an unknown session are never applied', () => {
   const ledger = new Ledger()
+
   for (const parts of [{ session: 7 }, { origin: 9 }]) ledger.apply(commands([['add', 1]], parts))
+
   assert.equal(ledger.apply(commands([['add', 1]], { session: 7 })).outcomes, [
     { type: 'expired', number: 1 },
   ])
@@ -263,10 +301,13 @@ test('a replica gets only the outcomes of its own commands', () => {
 test('a caller that changes its result does not change the replicated state', () => {
   const ledger = new Ledger()
   const input = { bytes: new Uint8Array([1]) }
+
   const [outcome] = ledger.apply(commands([['echo', input]])).outcomes
   assert.ok(outcome?.type === 'result')
+
   const result = outcome.result as typeof input
   assert.equal(result, input)
+
   const digest = ledger.replicated.digest()
   result.bytes[0] = 9
   assert.is(ledger.replicated.digest(), digest)

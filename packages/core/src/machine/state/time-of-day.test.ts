@@ -72,13 +72,17 @@ testRule(
 
 test('a joint epoch needs the clocks of both majorities', () => {
   const voters = { nodeids: [1], next: [1, 2, 3], policy: 'majority' } as const
+
   const bodies = [withClocks(0, 7000, 7000), withClocks(7000, 0, 0), withClocks(7000, 0, 7000)]
+
   equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 0, 7000])
 })
 
 test('with votequorum, a majority of the voting participants decides', () => {
   const voters = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
+
   const bodies = [withClocks(7000, 0, null), withClocks(7000, null, null), withClocks(7000, 0, 0)]
+
   equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 7000, 0])
 })
 
@@ -101,16 +105,21 @@ test('a new view ignores changes of a clock by up to 50 milliseconds', () => {
 
 test('reducers and onMembership have the time of day of their entry', () => {
   const replicated = new ReplicatedState(machine)
+
   replicated.apply(1, withClocks(5000), incarnation(1))
   is(replicated.state.atJoin, 5000)
+
   const { outcomes } = replicated.apply(2, commands([['offset', null]]), incarnation(1))
   equal(outcomes, [{ type: 'result', number: 1, result: 5000 }])
 })
 
 test('a snapshot contains the clocks', () => {
-  const [state, restored] = [new ReplicatedState(machine), new ReplicatedState(machine)]
+  const state = new ReplicatedState(machine)
+  const restored = new ReplicatedState(machine)
+
   state.apply(1, withClocks(5000, null), incarnation(1))
   restored.restore(state.snapshot())
+
   equal(restored.timeOfDay, state.timeOfDay)
   is(restored.digest(), state.digest())
 })

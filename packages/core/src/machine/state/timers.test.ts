@@ -30,6 +30,7 @@ function keys(timers: readonly Timer[]): string[] {
 
 test('timers fire in the order of their times, then of their scheduling', () => {
   const timers = new Timers()
+
   for (const [key, atMs] of [
     ['c', 30],
     ['b', 10],
@@ -38,6 +39,7 @@ test('timers fire in the order of their times, then of their scheduling', () => 
   ] as const) {
     schedule(timers, key, atMs)
   }
+
   assert.is(timers.nextMs(0), 10)
   assert.equal(keys(timers.due(30, 0)), ['b', 'a', 'c'])
   assert.equal(keys(timers.all()), ['b', 'a', 'c', 'd'])
@@ -45,14 +47,17 @@ test('timers fire in the order of their times, then of their scheduling', () => 
 
 test('a timer is no longer scheduled once it is replaced, removed or cancelled', () => {
   const timers = new Timers()
+
   schedule(timers, 'a', 10)
   const [old] = timers.all()
   schedule(timers, 'a', 20)
   assert.equal(timers.due(15, 0), [])
   assert.not(remove(timers, old))
+
   const [due] = timers.due(20, 0)
   assert.ok(remove(timers, due))
   assert.not(remove(timers, due))
+
   schedule(timers, 'b', 5)
   timers.cancel('b')
   assert.is(timers.nextMs(0), Number.POSITIVE_INFINITY)
@@ -60,6 +65,7 @@ test('a timer is no longer scheduled once it is replaced, removed or cancelled',
 
 test('a rollback undoes all changes since an earlier changeCount', () => {
   const timers = new Timers()
+
   schedule(timers, 'a', 10)
   timers.journal.finalize()
   const mark = timers.journal.changeCount
@@ -67,6 +73,7 @@ test('a rollback undoes all changes since an earlier changeCount', () => {
   schedule(timers, 'b', 5)
   timers.cancel('a')
   timers.journal.rollback(mark)
+
   assert.equal(timers.all(), [
     {
       key: 'a',
@@ -94,6 +101,7 @@ test('after random changes, the due timers are the same as in a plain list', () 
       const clusterAt = ({ atMs, isTimeOfDay }: Timer): number => (isTimeOfDay ? atMs - offsetMs : atMs)
       const all = [...timers.all()].sort((a, b) => clusterAt(a) - clusterAt(b) || a.sequence - b.sequence)
       assert.is(timers.nextMs(offsetMs), all[0] === undefined ? Number.POSITIVE_INFINITY : clusterAt(all[0]))
+
       const nowMs = choose(100)
       const due = all.filter((timer) => clusterAt(timer) <= nowMs)
       assert.equal(timers.due(nowMs, offsetMs), due)
@@ -104,11 +112,13 @@ test('after random changes, the due timers are the same as in a plain list', () 
 
 function changeAtRandom(timers: Timers, choose: (count: number) => number): void {
   const mark = timers.journal.changeCount
+
   for (let count = choose(4); count > 0; count--) {
     const key = `key ${choose(12)}`
     if (choose(3) === 0) timers.cancel(key)
     else schedule(timers, key, choose(100), choose(2) === 0)
   }
+
   if (choose(3) === 0) timers.journal.rollback(mark)
   else if (choose(2) === 0) for (const timer of timers.due(choose(60), 0)) remove(timers, timer)
   timers.journal.finalize()
@@ -129,26 +139,33 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     revision: 0,
     application: { bytes: 0, functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },
   })
+
   context.beginCall(0, 'test')
   context.schedule('a', { afterMs: 10 }, 'end', 'input'.repeat(100))
+
   const { buffer, length } = (timers.all()[0] as Timer).command
   assert.is(buffer.byteLength, length)
 })
 
 test('cluster time never goes back, with any type of entry', () => {
   const ledger = new Ledger()
+
   for (const body of [tick(2000), tick(1500), tick(2500), commands([], { timeMs: 2600 }), tick(100)]) {
     ledger.apply(body)
   }
+
   assert.is(ledger.replicated.timeMs, 2600)
 })
 
 test('due timers fire in order, before the commands of the entry that makes them due', () => {
   const ledger = new Ledger()
+
   ledger.submit(['later', { key: 'a', at: 3000, by: 1 }], ['later', { key: 'b', at: 2000, by: 10 }])
   assert.is(ledger.replicated.nextTimerMs, 2000)
+
   ledger.apply(tick(1999))
   assert.is(ledger.total, 0)
+
   const { outcomes } = ledger.apply(commands([['add', 0]], { first: 3, timeMs: 2000 }))
   assert.equal(outcomes, [{ type: 'result', number: 3, result: 10 }])
   assert.is(ledger.replicated.nextTimerMs, 3000)
@@ -156,9 +173,11 @@ test('due timers fire in order, before the commands of the entry that makes them
 
 test('a timer that schedules itself for the present time fires once per entry', () => {
   const ledger = new Ledger()
+
   ledger.submit(['again'])
   ledger.apply(tick(1000))
   ledger.apply(tick(1000))
+
   assert.is(ledger.total, 3)
 })
 
@@ -181,10 +200,12 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
       },
     },
   })
+
   const replicated = startedState(machine)
   replicated.apply(2, commands([['plan']]), one)
   replicated.apply(3, tick(2000), one)
   assert.equal([replicated.state.fired, replicated.nextTimerMs], [[1, 2], 2000])
+
   const restored = new ReplicatedState(machine)
   restored.restore(replicated.snapshot())
   for (const index of [4, 5]) for (const each of [replicated, restored]) each.apply(index, tick(2000), one)
@@ -194,9 +215,11 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
 
 test('a scheduled timer can be replaced and cancelled', () => {
   const ledger = new Ledger()
+
   ledger.submit(['later', { key: 'a', at: 2000, by: 1 }], ['later', { key: 'a', at: 3000, by: 10 }])
   ledger.apply(tick(2500))
   assert.is(ledger.total, 0)
+
   ledger.submit(['stop', 'a'], ['stop', 'unknown'])
   assert.is(ledger.replicated.nextTimerMs, null)
 })
@@ -222,8 +245,10 @@ test('a timer that throws a Rejection changes nothing, and the failure is report
       },
     },
   })
+
   const replicated = startedState(spoiler)
   replicated.apply(2, commands([['start']]), one)
+
   const { failures } = replicated.apply(3, tick(2000), one)
   assert.equal([replicated.state.n, replicated.nextTimerMs], [1, null])
   assert.equal(
@@ -246,8 +271,10 @@ test('a command that schedules too many timers is rejected, and the other comman
       },
     },
   })
+
   const replicated = startedState(machine)
   const { outcomes } = replicated.apply(2, commands(['a', 'b', 'a'].map((key) => ['plan', key])), one)
+
   assert.equal(
     outcomes.map((outcome) => (outcome.type === 'rejected' ? outcome.rejection.code : outcome.type)),
     ['result', 'too-many-timers', 'result'],
@@ -257,6 +284,7 @@ test('a command that schedules too many timers is rejected, and the other comman
 
 test('timesOf returns times of day, even for a timer on cluster time', () => {
   const timers = new Timers()
+
   schedule(timers, 'after', 10)
   schedule(timers, 'at', 2_000, true)
   const cron = {
@@ -268,7 +296,9 @@ test('timesOf returns times of day, even for a timer on cluster time', () => {
     searchedMs: 7,
     notBeforeMs: 0,
   } as const
+
   timers.schedule({ key: 'cron', atMs: 5, isTimeOfDay: true, ttlMs: null, command, cron, isByUser: false })
+
   const times = ['after', 'at', 'cron', 'none'].map((key) => timers.timesOf(key, 1_000))
   assert.equal(times, [[1_010], [2_000], [5, 7], []])
 })
@@ -277,12 +307,15 @@ test('inOrder returns timers in the order of firing, whether they use cluster ti
   const timers = new Timers()
   const offsetMs = 1_000
   const keysInOrder = (): string[] => [...timers.inOrder(offsetMs)].map(({ key }) => key)
+
   schedule(timers, 'day 30', 1_030, true)
   schedule(timers, 'cluster 20', 20)
   assert.equal(keysInOrder(), ['cluster 20', 'day 30'])
+
   schedule(timers, 'cluster 30', 30)
   schedule(timers, 'day 10', 1_010, true)
   assert.equal(keysInOrder(), ['day 10', 'cluster 20', 'day 30', 'cluster 30'])
+
   schedule(timers, 'cluster 40', 40)
   schedule(timers, 'day 50', 1_050, true)
   schedule(timers, 'day 60', 1_060, true)

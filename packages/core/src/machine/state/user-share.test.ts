@@ -38,6 +38,7 @@ const loads = {
 interface Plan {
   readonly chain: readonly (keyof typeof whens | 'done')[]
   readonly load?: keyof typeof loads
+
   /** How often the load is added. Default: once. */
   readonly times?: number
 }
@@ -48,6 +49,7 @@ function follow(state: State, plan: Plan, ctx: Context): void {
   calls += 1
   const [link, ...chain] = plan.chain
   const key = ctx.id()
+
   if (link === undefined) {
     ctx.emit(ctx.dueAt)
     const { load, times = 1 } = plan
@@ -57,7 +59,9 @@ function follow(state: State, plan: Plan, ctx: Context): void {
   } else if (link === 'done') {
     ctx.start(key, 'follow', { ...plan, chain })
     ctx.stop(key)
-  } else ctx.schedule(key, whens[link], 'follow', { ...plan, chain })
+  } else {
+    ctx.schedule(key, whens[link], 'follow', { ...plan, chain })
+  }
 }
 
 const define = (timersMax: number) => ({
@@ -104,6 +108,7 @@ class Group extends TestGroup {
         return old
       },
     })
+
     super(machine, { State })
     this.apply(view({ participants: [process(1)] }))
     this.limitMemory(stateBytesMax)
@@ -150,12 +155,17 @@ class Group extends TestGroup {
     const { replicated } = this
     const describe = () => [replicated.digest(), replicated.nextTimerMs, replicated.memory]
     const before = describe()
+
     // A copy with a seeded fault cannot encode the tables of the original.
     if (replicated instanceof ReplicatedState) replicated.restore(replicated.snapshot())
+
     equal(describe(), before)
+
     const endMs = replicated.timeMs + ms
+
     for (let ticks = 0; ; ticks++) {
       ok(ticks < 1_000, 'the timers spin')
+
       const found = replicated.cronSearches(100).map(searchCron)
       if (found.length > 0) this.send(['$cron', found])
       const { nextTimerMs } = replicated
@@ -182,10 +192,12 @@ testRule(
       for (const chain of chains) {
         const group = new Group({ State })
         const what = `${load} through ${chain}`
+
         group.start('user:ann', { chain, load }, 24)
         group.pass(chain.includes('cron') ? 30_000 : 5_000)
         ok(group.finished.length < 20, what)
         is(group.finished.length + group.postponed, 24, what)
+
         group.start('root', { chain: [], load })
         group.free()
         group.pass(3_000)
@@ -197,12 +209,14 @@ testRule(
 
 test("expiries of leases, done, and the timers of other callers do not wait for the users' share", () => {
   const group = new Group()
+
   group.start('user:ann', { chain: ['lease'], load: 'effects' })
   group.start('user:ann', { chain: ['lease', 'done'], load: 'effects' })
   group.start('root', { chain: ['after'], load: 'effects' })
   group.fillEffects()
   group.limitMemory(1)
   group.pass(1_000)
+
   is(group.finished.length, 3)
 })
 
@@ -220,9 +234,12 @@ testRule(
     for (const load of ['effects', 'timers'] as const) {
       for (const [name, chain] of plans) {
         const group = new Group({ State })
+
         group.start(name, { chain, load }, 30)
+
         not.throws(() => group.pass(1_000))
         is(group.finished.length, 30, `${load} through ${chain}`)
+
         // The migration schedules a timer.
         group.apply(view({ participants: [process(1)], version: 2 }))
       }
@@ -288,10 +305,12 @@ test('a timer that no user caused is not dropped if it exceeds a limit on its ow
 
 test('a timer that only replaces itself keeps running while the share is exceeded', () => {
   const group = new Group({ timersMax: 11 })
+
   group.start('user:ann', { chain: ['after', 'after', 'after'] })
   group.start('root', { chain: [], load: 'timers' })
   group.limitMemory(1)
   group.pass(3_000)
+
   equal(group.finished, [null, 4_000])
 })
 
@@ -301,11 +320,13 @@ testRule(
   'postponed-timers-spin',
   (State) => {
     const group = new Group({ State, timersMax: 1_000, stateBytesMax: 1e9 })
+
     group.fillEffects()
     group.start('user:ann', { chain: ['after'], load: 'effects' }, 250)
     group.pass(1_000)
     calls = 0
     equal([group.pass(3_000), calls], [3, 3])
+
     group.start('user:bob', { chain: ['after'] })
     group.pass(1_000)
     equal(group.finished, [6_000])
@@ -314,11 +335,13 @@ testRule(
 
 test('postponed timers all run without a pause once there is room', () => {
   const group = new Group({ timersMax: 1_000 })
+
   group.start('user:ann', { chain: ['after'], load: 'rows' }, 250)
   group.limitMemory(1)
   group.pass(1_000)
   group.limitMemory(1e9)
   group.pass(1_000)
+
   equal([group.finished.length, group.postponed], [250, 0])
 })
 
@@ -345,6 +368,7 @@ test("a user's timer that exceeds the share on its own fails once, however full 
 
 test('postponed timers take turns, keep their due time, and can be cancelled', () => {
   const group = new Group({ timersMax: 1_000, stateBytesMax: 1e9 })
+
   group.fillEffects()
   group.start('user:ann', { chain: ['after'], load: 'effects' }, 5)
   group.start('user:bob', { chain: ['after'], load: 'rows' })
@@ -353,6 +377,7 @@ test('postponed timers take turns, keep their due time, and can be cancelled', (
   group.limitMemory(1e9)
   group.pass(6_000)
   equal([group.finished, group.postponed], [[2_000], 5])
+
   group.send(['free', [...group.replicated.timers.inOrder(0)].map(({ key }) => key)])
   is(group.replicated.nextTimerMs, null)
 })
@@ -360,13 +385,16 @@ test('postponed timers take turns, keep their due time, and can be cancelled', (
 test('a postponed cron timer runs once for its time, even if the clocks are set back', () => {
   for (const steps of [[-900, -1_800], [-10_000]]) {
     const group = new Group()
+
     group.fillEffects()
     group.start('user:ann', { chain: ['cron'], load: 'effects' })
     group.pass(29_000)
     for (const aheadMs of steps) {
       group.apply(view({ participants: [process(1)], clocks: [{ nodeid: 1, aheadMs }] }))
     }
+
     is(group.replicated.timeOfDayOffsetMs, steps.at(-1))
+
     group.free()
     group.pass(20_000)
     equal(group.finished, [30_000])
@@ -375,18 +403,22 @@ test('a postponed cron timer runs once for its time, even if the clocks are set 
 
 test("a user's timer stays a user's in a migration, even if that replaces it", () => {
   const group = new Group()
+
   group.fillEffects()
   group.start('user:ann', { chain: ['after'], load: 'effects' })
   group.send(['schedule', 'hold'], 'user:ann')
   group.pass(1_000)
   group.apply(view({ participants: [process(1)], version: 2 }))
   group.pass(2_000)
+
   equal([group.finished, group.postponed], [[], 2])
 })
 
 test("a user's timer that rejects for another reason fails, and is not postponed", () => {
   const group = new Group()
+
   group.send(['schedule', 'reject'], 'user:ann')
+
   const { replicated } = group
   const { failures } = replicated.apply(replicated.index + 1, tick(6_000), incarnation(1))
   equal([failures.length, replicated.timers.size], [1, 0])

@@ -24,7 +24,9 @@ const crash: Act = () => {
 
 test('reducers write into a table, and readers see the changes', () => {
   const office = new BoxOffice()
+
   const { outcomes } = office.sell('a2', 'a1')
+
   assert.equal(
     outcomes.map((outcome) => outcome.type === 'result' && outcome.result),
     [3, 4],
@@ -39,12 +41,15 @@ test('reducers write into a table, and readers see the changes', () => {
 
 test('an old state never changes, and an unchanged table stays the same object', () => {
   const office = new BoxOffice()
-  const [before, { seats }] = [office.replicated.state, office.replicated.state]
+  const before = office.replicated.state
+  const { seats } = office.replicated.state
+
   office.act((state) => {
     state.sold = 7
   })
   assert.is.not(office.replicated.state, before)
   assert.is(office.seats, seats)
+
   office.sell('a1')
   assert.equal([before.sold, seats.size, before.seats.has('a1')], [0, 2, false])
   assert.equal([office.replicated.state.sold, office.seats.size], [8, 3])
@@ -55,6 +60,7 @@ test('an old state never changes, and an unchanged table stays the same object',
 test('a rejection undoes all writes of its command, even in the middle of a batch', () => {
   const office = new BoxOffice()
   const untouched = new BoxOffice()
+
   for (const each of [office, untouched]) each.sell('a1')
   const { state } = office.replicated
   const spoil: Act = ({ seats }) => {
@@ -64,18 +70,22 @@ test('a rejection undoes all writes of its command, even in the middle of a batc
     seats.update('node 1', (value) => void value.tags.push('spoiled'))
     for (let at = 0; at < 100; at++) seats.set(`x${at}`, seat('x'))
   }
+
   office.act(spoil, reject)
   untouched.act(reject)
   assert.is(office.replicated.state, state)
   assert.is(office.replicated.digest(), untouched.replicated.digest())
+
   office.submit(['sell', { seat: 'a2', holder: 'nobody' }])
   assert.is(office.replicated.state, state)
+
   office.submit(
     ['sell', { seat: 'b1', holder: 'b' }],
     ['sell', { seat: 'b1', holder: 'nobody' }],
     ['sell', { seat: 'b2', holder: 'nobody' }],
     ['sell', { seat: 'b3', holder: 'b' }],
   )
+
   assert.equal(office.keys, ['a1', 'b1', 'b3', 'node 1', 'z9'])
   assert.equal([office.seats.get('b1')?.holder, office.replicated.state.sold], ['b', 3])
 })
@@ -85,21 +95,26 @@ test('a rejection undoes clear(), even between other writes', () => {
   const untouched = new BoxOffice()
   const { state } = office.replicated
   const before = office.replicated.snapshot()
+
   office.act(
     ({ seats }) => void seats.set('a1', seat('thief')).clear(),
     ({ seats }) => void seats.set('z9', seat('thief')).set('a2', seat('thief')).clear(),
     ({ seats }) => void seats.set('a3', seat('thief')).delete('z9'),
     reject,
   )
+
   untouched.act(reject)
   assert.is(office.replicated.state, state)
   assert.is(office.replicated.digest(), untouched.replicated.digest())
   assert.equal(office.keys, ['node 1', 'z9'])
+
   const cleared: Act = ({ seats }) => seats.clear()
   assert.match(errorOf(() => office.act(cleared, crash)).message, /a bug/)
+
   const encoder = office.replicated.captureSnapshot()
   office.act(cleared)
   assert.equal([office.keys, state.seats.size], [[], 2])
+
   const captured = new BoxOffice()
   captured.replicated.restore(encoder.next(1e6).bytes)
   assert.equal(captured.keys, ['node 1', 'z9'])
@@ -109,7 +124,9 @@ test('a rejection undoes clear(), even between other writes', () => {
 test('a command that fails leaves all tables as they were', () => {
   const office = new BoxOffice()
   const { state } = office.replicated
+
   const write: Act = ({ seats }) => void seats.set('a1', seat('x')).delete('z9')
+
   assert.match(errorOf(() => office.act(write, crash)).message, /a bug/)
   assert.is(office.replicated.state, state)
   assert.match(
@@ -121,6 +138,7 @@ test('a command that fails leaves all tables as they were', () => {
 
 test('timers and onMembership can write into tables', () => {
   const office = new BoxOffice()
+
   office.act((_state, { now, schedule }) =>
     schedule('t', { afterMs: 2000 - now }, 'sell', { seat: 'timed', holder: 'timer' }),
   )
@@ -129,13 +147,16 @@ test('timers and onMembership can write into tables', () => {
   )
   office.apply(tick(2000))
   office.apply(view({ participants: [member(1), member(2)], timeMs: 2000 }))
+
   assert.equal(office.keys, ['node 1', 'node 2', 'timed', 'z9'])
   assert.is(office.seats.get('timed')?.holder, 'timer')
 })
 
 test('only reducers of the same state can write into a table', () => {
-  const [office, other] = [new BoxOffice(), new BoxOffice()]
+  const office = new BoxOffice()
+  const other = new BoxOffice()
   let held: Table<Seat> | null = null
+
   office.act(({ seats }) => {
     held = seats
   })
@@ -146,8 +167,10 @@ test('only reducers of the same state can write into a table', () => {
     () => table.clear(),
     () => table.update('z9', (value) => void value.tags.push('x')),
   ])
+
   for (const write of writes) {
     const { code, message } = errorOf(write)
+
     assert.is(code, 'BadOption')
     assert.match(message, /^Only the machine's reducers can write into state\.seats, .*Submit a command/)
     assert.match(
@@ -155,6 +178,7 @@ test('only reducers of the same state can write into a table', () => {
       /Only the machine's reducers can write into state\.seats/,
     )
   }
+
   assert.equal(office.keys, ['node 1', 'z9'])
 })
 
@@ -187,7 +211,9 @@ test('a command fails if it makes, moves, removes or returns a table', () => {
   for (const guard of [true, false]) {
     for (const [name, act, message] of misplaced) {
       const office = new BoxOffice(guard)
+
       const { state } = office.replicated
+
       assert.match(
         errorOf(() => office.act(({ seats }) => void seats.set('a1', seat('x')), act)).message,
         message,
@@ -204,9 +230,11 @@ test('a command fails if it makes, moves, removes or returns a table', () => {
 
 test('the error for a value that cannot be stored names its table and key', () => {
   const office = new BoxOffice()
+
   const { message } = errorOf(() =>
     office.act(({ seats }) => seats.set('a1', { ...seat('x'), f: () => 1 } as Seat)),
   )
+
   assert.match(message, /state\.seats\['a1'\]: The value at \.f is a function/)
 })
 
@@ -216,6 +244,7 @@ test('a command that changes a date in a table fails, whichever method returned 
     office.act(({ seats }) => void seats.set('a1', { ...seat('x'), at: new Date(5) }))
     return office
   }
+
   const reach: Act[] = [
     ({ seats }) => seats.get('a1')?.at?.setTime(9),
     ({ seats }) => seats.first()?.[1].at?.setTime(9),
@@ -223,12 +252,17 @@ test('a command that changes a date in a table fails, whichever method returned 
     ({ seats }) => seats.update('a1', ({ at }) => void at?.setTime(9)),
     ({ seats }) => seats.update('a1', (value) => void Object.assign(value, { holder: 'y' }))?.at?.setTime(9),
   ]
+
   for (const act of reach) {
-    const [office, restored] = [dated(), new BoxOffice()]
+    const office = dated()
+    const restored = new BoxOffice()
+
     restored.replicated.restore(office.replicated.snapshot())
+
     // `restored` numbers its commands from 1 again. The snapshot already contains command 1, so this one is
     // ignored.
     restored.act(() => 0)
+
     for (const each of [office, restored]) {
       assert.match(errorOf(() => each.act(act)).message, /A Date of the state was written into/)
       assert.is(each.seats.get('a1')?.at?.getTime(), 5)
@@ -238,19 +272,24 @@ test('a command that changes a date in a table fails, whichever method returned 
 
 test('if a reducer changes an object that it has passed to set, the table does not change', () => {
   const office = new BoxOffice()
+
   office.act(({ seats }) => {
     const made = { ...seat('x'), at: new Date(5) }
     seats.set('a1', made)
     made.at.setTime(9)
     made.tags.push('late')
   })
+
   assert.equal(office.seats.get('a1'), { ...seat('x'), at: new Date(5) })
 })
 
 test('a table is frozen and not a draft, on every replica', () => {
   const look: Act = ({ seats }) => [isDraft(seats), Object.isFrozen(seats), Object.isFrozen(seats.get('z9'))]
-  const [office, restored] = [new BoxOffice(), new BoxOffice()]
+  const office = new BoxOffice()
+  const restored = new BoxOffice()
+
   restored.replicated.restore(office.replicated.snapshot())
+
   assert.equal(
     [office.act(look), restored.act(look)],
     [
@@ -289,9 +328,11 @@ const withTwoTables = defineMachine({
 
 test('a migration can make, rename and copy tables', () => {
   const replicated = new ReplicatedState(withTwoTables)
+
   replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
   replicated.apply(2, view({ participants: [member(1)], version: 3 }), one)
   replicated.apply(3, commands([['sell', 'c1']]), one)
+
   const keys = Object.entries(replicated.state).map(([name, table]) => [
     name,
     [...table].map(([key]) => key).join(),
@@ -309,8 +350,10 @@ test('a migration cannot write into a table of the old state', () => {
     previous: withTable,
     migrate: ({ seats }) => ({ seats: (seats as Table<Seat>).set('c1', seat('cleo')) }),
   })
+
   const replicated = new ReplicatedState(writing)
   replicated.apply(1, view({ participants: [member(1)], version: 2 }), one)
+
   assert.match(
     String(replicated.tryMigration().failure?.error),
     /Only the machine's reducers can write into state\.seats/,
@@ -323,9 +366,11 @@ test('if initial() uses one constant table for two properties, each property of 
     replicated.apply(1, view({ participants: [member(1)], version: 3 }), one)
     return replicated
   })
+
   const [first, second] = replicas
   first?.apply(2, commands([['sell', 'b1']]), one)
   shared.set('c1', seat('late'))
+
   assert.equal([first?.state.places.size, first?.state.archive.size, second?.state.places.size], [2, 1, 1])
 })
 
@@ -355,6 +400,7 @@ test('tables keep their types in drafts, even if they are optional', () => {
         const seats: Table<Seat> = state.seats
         const maybe: Table<number> | undefined = state.maybe
         const rows: string[] = state.rows
+
         // @ts-expect-error: the table has values of another type
         seats.set('a1', 1)
         const found: { readonly holder: string } | undefined = seats.get('a1')

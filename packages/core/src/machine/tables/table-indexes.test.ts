@@ -46,6 +46,7 @@ const keysOf = (entries: Iterable<readonly [string, unknown]>): string =>
 
 test('where returns the entries under an index key, in the order of their keys', () => {
   const table = jobs()
+
   assert.is(keysOf(table.where('status', 'failed')), 'abd')
   assert.is(keysOf(table.where('status', 'failed', { reverse: true, limit: 2 })), 'db')
   assert.is(keysOf(table.where('status', 'broken')), '')
@@ -54,6 +55,7 @@ test('where returns the entries under an index key, in the order of their keys',
 
 test('where returns a range in the order of the index, and leaves out entries without an index key', () => {
   const table = jobs()
+
   assert.is(keysOf(table.whereRange('dueMs')), 'adc')
   assert.is(keysOf(table.whereRange('dueMs', { below: 200 })), 'ad')
   assert.is(keysOf(table.whereRange('dueMs', { from: 30, reverse: true })), 'cd')
@@ -62,11 +64,14 @@ test('where returns a range in the order of the index, and leaves out entries wi
 
 test('an entry is found once by each of its index keys', () => {
   const table = jobs()
+
   assert.is(keysOf(table.where('tag', 'x')), 'd')
   assert.is(keysOf(table.where('tag', 'y')), 'cd')
+
   table.set('d', job('failed', 30, 'z'))
   table.delete('c')
   assert.is(keysOf(table.whereRange('tag')), 'd')
+
   table.clear()
   assert.is(keysOf(table.whereRange('tag')), '')
 })
@@ -74,7 +79,9 @@ test('an entry is found once by each of its index keys', () => {
 test('an iteration over an index does not show changes that are made meanwhile', () => {
   const table = jobs()
   const found = table.where('status', 'failed')
+
   for (const [key] of found) table.set(key, job('waiting')).delete('b')
+
   assert.is(keysOf(table.where('status', 'failed')), '')
   assert.is(keysOf(table.where('status', 'waiting')), 'acd')
 })
@@ -186,9 +193,11 @@ const failed = ({ state }: ReplicatedState<Scheduler>): string => keysOf(state.j
 
 test('a rejection also undoes changes of indexes, and earlier states keep their indexes', () => {
   const replicated = begun()
+
   const { state } = replicated
   assert.is(submit(replicated, ['addAndReject', ['c', job('failed')]]), 'rejected')
   assert.is(failed(replicated), 'a')
+
   submit(replicated, ['add', ['b', job('failed')]], ['addAndReject', ['b', job('waiting')]])
   assert.is(failed(replicated), 'ab')
   assert.is(keysOf(state.jobs.where('status', 'failed')), 'a')
@@ -196,6 +205,7 @@ test('a rejection also undoes changes of indexes, and earlier states keep their 
 
 test('if a function of an index throws, the command fails, and the entry stays as it was', () => {
   const replicated = begun()
+
   assert.match(errorOf(() => submit(replicated, ['add', ['a', job('broken')]])).message, /a bug/)
   assert.is(submit(replicated, ['addOrIgnore', ['a', job('broken')]]), 'ignored')
   assert.equal([replicated.state.jobs.get('a'), failed(replicated)], [job('failed'), 'a'])
@@ -203,11 +213,14 @@ test('if a function of an index throws, the command fails, and the entry stays a
 
 test('the determinism guard watches the functions of indexes', () => {
   const replicated = begun()
+
   assert.match(
     errorOf(() => submit(replicated, ['add', ['c', job('failed', 1, 'random')]])).message,
     /Math\.random.* is forbidden, because replicas could diverge/,
   )
+
   addedMs = 1
+
   try {
     const dated = { ...job('failed'), at: new Date(5) }
     assert.match(
@@ -217,6 +230,7 @@ test('the determinism guard watches the functions of indexes', () => {
   } finally {
     addedMs = 0
   }
+
   assert.is(failed(replicated), 'a')
 })
 
@@ -225,10 +239,13 @@ test('a reducer cannot make an index', () => {
 })
 
 test('a restored table has its indexes', () => {
-  const [replicated, restored] = [begun(), new ReplicatedState(scheduler)]
+  const replicated = begun()
+  const restored = new ReplicatedState(scheduler)
+
   restored.restore(replicated.snapshot())
   nextNumbers.set(restored, 3)
   for (const each of [replicated, restored]) submit(each, ['add', ['c', job('failed')]])
+
   assert.equal([failed(restored), restored.digest()], ['ac', replicated.digest()])
 })
 
@@ -282,9 +299,11 @@ for (const [name, machine] of Object.entries({
     const { state } = replicated
     assert.equal(replicated.tryMigration(), { version: 2, failure: null })
     assert.equal(find(replicated.state), ['a', ''])
+
     const restored = new ReplicatedState<State>(machine)
     restored.restore(replicated.snapshot())
     assert.equal(find(restored.state), ['a', ''])
+
     replicated.apply(2, view({ participants: [member(1)], version: 2 }), one)
     assert.equal(
       [find(replicated.state), find(state)],
@@ -293,6 +312,7 @@ for (const [name, machine] of Object.entries({
         ['a', ''],
       ],
     )
+
     restored.restore(replicated.snapshot())
     assert.equal(find(restored.state), ['', 'a'])
   })

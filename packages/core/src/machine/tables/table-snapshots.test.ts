@@ -58,7 +58,9 @@ const tableless =
 
 test('the encoded form of a table has not changed', () => {
   const table = treeOf('a1', '', '😀')
+
   const bytes = hex(encoded(table))
+
   assert.is(bytes.slice(0, 4), '9003')
   assert.is(bytes, golden)
 })
@@ -68,8 +70,10 @@ test('chunks of any length decode to the same table, with its hash', () => {
     new Table([...Array(100).keys()].map((at) => [`k${at}`, at % 3 ? [at] : undefined])),
   ).tree
   const bytes = encoded(table)
+
   for (const chunkBytes of [1, 2, 3, 7, 100, bytes.length]) {
     const again = decoded(bytes, chunkBytes)
+
     assert.equal([...again.pairs()], [...table.pairs()])
     assert.equal([again.size, again.hash], [table.size, table.hash])
     assert.is(hex(encoded(again)), hex(bytes))
@@ -78,11 +82,13 @@ test('chunks of any length decode to the same table, with its hash', () => {
 
 test('encode and decode refuse tables, which only snapshots can contain', () => {
   const bytes = encoded(treeOf('a'))
+
   for (const chunk of [bytes, bytes.subarray(0, 1)]) {
     const { code, message } = errorOf(() => decode(chunk))
     assert.is(code, 'Malformed')
     assert.match(message, /no value starts with 144/)
   }
+
   assert.is(errorOf(() => encode(treeOf('a'))).code, 'Unserializable')
 })
 
@@ -98,6 +104,7 @@ test('damaged tables are refused', () => {
     [head(2, 0, 0, 0, 'a', 1), /they end too early/],
     [head(0, 0, 0, 0, 'a'), /left over/],
   ]
+
   for (const [parts, message] of damaged) {
     const { code, message: said } = errorOf(() => decoded(Buffer.concat(parts)))
     assert.is(code, 'Malformed')
@@ -112,17 +119,22 @@ test('the encoded form of a snapshot without tables has not changed', () => {
     initial: () => ({ n: 1, list: ['a', new Map([['b', new Date(5)]])] }),
     reducers: {},
   })
+
   const replicated = startedState(machine)
   assert.is(hex(replicated.snapshot()), tableless)
+
   const restored = new ReplicatedState(machine)
   restored.restore(Buffer.from(tableless, 'hex'))
   assert.is(restored.digest(), replicated.digest())
+
   for (const [format, expected] of [
     [15, 'VersionTooOld'],
     [17, 'VersionTooNew'],
   ] as const) {
     const other = encode(['quorate-state', format])
+
     const { code, message } = errorOf(() => replicated.restore(other))
+
     assert.is(code, expected)
     assert.match(message, `has format ${format}, but this build reads only format 16`)
   }
@@ -130,6 +142,7 @@ test('the encoded form of a snapshot without tables has not changed', () => {
 
 test('a chunk reads only as much of a table as it needs', () => {
   let read = 0
+
   class Counted extends TableTree {
     override *packedPairs(): ReturnType<TableTree['packedPairs']> {
       for (const pair of super.packedPairs()) {
@@ -138,12 +151,15 @@ test('a chunk reads only as much of a table as it needs', () => {
       }
     }
   }
+
   const table = new Counted()
   for (let at = 1000; at < 9999; at++) table.set(copyRow(`k${at}`, 'x'.repeat(91)), unlogged)
   const encoder = new ChunkEncoder(table)
   assert.is(read, 0)
+
   encoder.next(1000)
   assert.ok(read >= 9 && read <= 11, String(read))
+
   encoder.next(10_000)
   assert.ok(read >= 109 && read <= 111, String(read))
 })
@@ -155,6 +171,7 @@ const large = (at: number): unknown => ({ at, list: [new Date(at), 'x'.repeat(10
 function restoredFrom(table: TableTree, chunkBytes: number): TableTree {
   const decoder = new ChunkDecoder()
   const encoder = new ChunkEncoder(table.snapshot())
+
   for (let isLast = false; !isLast; ) {
     const next = encoder.next(chunkBytes)
     const chunk = Uint8Array.from(next.bytes)
@@ -162,21 +179,26 @@ function restoredFrom(table: TableTree, chunkBytes: number): TableTree {
     decoder.add(chunk)
     chunk.fill(0xff)
   }
+
   return decoder.finish() as TableTree
 }
 
 test('a restored table can be read, saved and changed in any order', () => {
   const table = internalsOf(new Table([...Array(200).keys()].map((at) => [`k${1000 + at}`, large(at)]))).tree
   const bytes = hex(encoded(table))
+
   for (const chunkBytes of [300, 1000, 1e6]) {
     const again = restoredFrom(table, chunkBytes)
+
     assert.is(hex(encoded(again)), bytes, 'before any value was read')
+
     const value = again.get('k1003')
     assert.equal(value, large(3))
     assert.ok(Object.isFrozen(value) && Object.isFrozen((value as { list: unknown }).list))
     assert.is(again.get('k1003'), value)
     assert.is(again.snapshot().get('k1003'), value)
     assert.is(hex(encoded(again)), bytes, 'after one value was read')
+
     const log: (() => void)[] = []
     again.set(copyRow('k1004', 'other'), { record: (undo) => void log.push(undo) })
     log[0]?.()
@@ -191,13 +213,16 @@ test('a restored table can be read, saved and changed in any order', () => {
 test('the bytes of a packed value are released when the value is read', async () => {
   const encoded = Buffer.from(encode(large(1)))
   let bytes: Uint8Array | null = new Uint8Array(encoded)
-  const [held, packed] = [new WeakRef(bytes), new PackedValue(bytes, 0, bytes.length)]
+  const held = new WeakRef(bytes)
+  const packed = new PackedValue(bytes, 0, bytes.length)
+
   const isHeld = async (): Promise<boolean> => {
     bytes = null
     await new Promise(setImmediate)
     collectGarbage()
     return held.deref() !== undefined
   }
+
   assert.ok(await isHeld())
   assert.ok(encoded.equals(packed.bytes as Uint8Array))
   assert.equal(packed.unpack(), large(1))
@@ -215,6 +240,7 @@ test('a replaced value is released once no snapshot needs it', async () => {
       for (const key of ['z9', 'node 1']) state.seats.set(key, seat('next'))
     })
   }
+
   let encoder: ChunkEncoder | null = office.replicated.captureSnapshot()
   replace()
   await new Promise(setImmediate)
@@ -223,6 +249,7 @@ test('a replaced value is released once no snapshot needs it', async () => {
     replaced.every((value) => value.deref() !== undefined),
     'a value was released that the snapshot still needs',
   )
+
   joined(encoder, () => 100)
   encoder = null
   replace()
@@ -235,11 +262,15 @@ test('a replaced value is released once no snapshot needs it', async () => {
 })
 
 test('the hash of a table does not depend on the order of writes, nor on whether it was restored', () => {
-  const [office, restored, reversed] = [new BoxOffice(), new BoxOffice(), new BoxOffice()]
+  const office = new BoxOffice()
+  const restored = new BoxOffice()
+  const reversed = new BoxOffice()
   const names = [...Array(50).keys()].map((at) => `s${at}`)
+
   office.sell(...names)
   reversed.sell(...[...names].reverse())
   assert.is(fingerprint(office), fingerprint(reversed))
+
   restored.replicated.restore(office.replicated.snapshot())
   const body = commands([['sell', { seat: 's3', holder: 'again' }]], { first: 51, lowest: 51 })
   for (const each of [office, restored]) each.apply(body)
@@ -276,11 +307,14 @@ unlessSample(test)(
         ['swapped', (of) => void of.set(key, otherValue).set(other, value)],
         ['moved', (of) => of.delete(key) && of.set(`${key}"`, value)],
       ]
+
       for (const [name, change] of differences) {
         const changed = new Table([...table])
+
         change(changed)
         const what = `${name} ${key}`
         assert.not(known.has(hash(changed)), `${what} has the same hash as ${known.get(hash(changed))}`)
+
         known.set(hash(changed), what)
         for (const [back, was] of base) if (changed.get(back) !== was) changed.set(back, was)
         for (const added of [`${key}'`, `${key}"`]) changed.delete(added)
@@ -292,6 +326,7 @@ unlessSample(test)(
 
 test('the digest depends on the table that an entry is in', () => {
   const digests = new Set<number>()
+
   for (const [left, right] of [
     [['a'], []],
     [[], ['a']],
@@ -303,11 +338,13 @@ test('the digest depends on the table that an entry is in', () => {
     const machine = defineMachine({ name: 'two', version: 1, initial, reducers: {} })
     digests.add(new ReplicatedState(machine).digest())
   }
+
   assert.is(digests.size, 4)
 })
 
 test('a write into a table changes the digest, even if the rest of the state is unchanged', () => {
   const office = new BoxOffice()
+
   office.act((state) => {
     state.list = [...Array(500).keys()]
   })
@@ -318,6 +355,7 @@ test('a write into a table changes the digest, even if the rest of the state is 
   office.act(({ seats }) => seats.delete('a1'))
   restored.apply(commands([['act', acts.length - 1]], { first: 3, lowest: 3 }))
   assert.is(restored.replicated.digest(), office.replicated.digest())
+
   const before = fingerprintOf(keptState)
   own.set('a1', 2)
   assert.is.not(fingerprintOf(keptState), before)
@@ -330,6 +368,7 @@ const keptState = Object.freeze({ list: Object.freeze([...Array(500).keys()]), o
 
 test('after many changes, the hash equals that of a new table with the same entries', () => {
   const office = new BoxOffice()
+
   office.sell('a', 'b', 'a')
   office.act(({ seats }) => seats.clear())
   office.sell('c', 'b', 'c')
@@ -337,6 +376,7 @@ test('after many changes, the hash equals that of a new table with the same entr
   const { tree: live } = internalsOf(office.seats)
   const rebuilt = new TableTree()
   for (const [key, value] of live.pairs()) rebuilt.set(copyRow(key, value), unlogged)
+
   assert.equal([rebuilt.hash], [live.hash])
 })
 

@@ -38,6 +38,7 @@ test('prefix returns all keys that begin with a text, even if the text is the hi
 
 test('an entry exists until it is deleted, even if its value is undefined', () => {
   const own = new Table<number | undefined>()
+
   assert.is(own.set('a', 1).set('b', undefined).size, 2)
   assert.equal(
     [own.get('a'), own.has('b'), own.get('b'), own.has('c'), own.get('c')],
@@ -50,9 +51,11 @@ test('an entry exists until it is deleted, even if its value is undefined', () =
 test('a cleared table is empty and can be filled again', () => {
   const own = table()
   const before = own.range()
+
   own.clear()
   assert.equal([own.size, own.first(), own.get('a'), [...own]], [0, undefined, undefined, []])
   assert.equal(keysOf(before), sorted)
+
   own.clear()
   assert.equal(
     [...own.set('c', 1).set('b', 2)],
@@ -71,6 +74,7 @@ test('toJSON returns the entries in order, and a table can be created from them'
     ]),
     sold: 2,
   })
+
   assert.is(text, '{"seats":[["a",[2]],["b",{"n":1}]],"sold":2}')
   assert.is(JSON.stringify(new Table(JSON.parse(text).seats)), '[["a",[2]],["b",{"n":1}]]')
 })
@@ -81,15 +85,19 @@ test('console.log shows a table like a Map, and only the first entries of a larg
     ['a', 2],
   ])
   const map = new Map<unknown, unknown>([...own])
+
   for (const options of [{}, { depth: 0 }, { depth: 1 }, { depth: null }, { compact: false }] as const) {
     const asMap = inspect({ in: map }, options).replace('Map(2)', 'Table(2)').replace('[Map]', '[Table]')
     assert.is(inspect({ in: own }, options), asMap)
   }
+
   assert.is(inspect(new Table()), 'Table(0) {}')
   assert.is(inspect(own, { maxArrayLength: 1 }), "Table(2) { 'a' => 2 } and 1 more")
+
   const lists = new Table([['a', [1, 2, 3]]])
   assert.is(inspect(lists, { maxArrayLength: 1 }), "Table(1) { 'a' => [ 1, ... 2 more items ] }")
   assert.is(inspect(own, { maxArrayLength: -1 }), 'Table(2) {} and 2 more')
+
   const many = new Table([...Array(1000).keys()].map((at) => [`k${at}`, at]))
   const [, last] = [...many].slice(98, 100)
   assert.match(inspect(many), new RegExp(`'${last?.[0]}' => ${last?.[1]}\\s*\\} and 900 more$`))
@@ -100,12 +108,15 @@ test('console.log shows a table like a Map, and only the first entries of a larg
 
 test('an iteration does not show changes that are made meanwhile', () => {
   const own = table()
-  const [forward, back] = [own.range(), own.range({ reverse: true })]
+  const forward = own.range()
+  const back = own.range({ reverse: true })
+
   forward.next()
   for (const [key] of own) {
     own.delete(key)
     own.set(`${key}+`, 0)
   }
+
   assert.equal(keysOf(forward), sorted.slice(1))
   assert.equal(keysOf(back), [...sorted].reverse())
   assert.equal(keysOf(own).sort(), sorted.map((key) => `${key}+`).sort())
@@ -114,8 +125,10 @@ test('an iteration does not show changes that are made meanwhile', () => {
 test('values are frozen copies', () => {
   const given = { list: [1], map: new Map([['a', { n: 1 }]]) }
   const own = new Table<typeof given>([['a', given]])
+
   given.list.push(2)
   ;(given.map.get('a') as { n: number }).n = 2
+
   const held = own.get('a') as typeof given
   assert.equal(held, { list: [1], map: new Map([['a', { n: 1 }]]) })
   assert.throws(() => held.list.push(2), /not extensible/)
@@ -128,11 +141,13 @@ test('update changes a value in place or replaces it', () => {
     ['b', 1],
   ])
   const before = own.get('a')
+
   const after = own.update('a', (value) => {
     if (typeof value === 'number') return
     value.list.push(2)
     value.map.set('x', 1)
   })
+
   assert.equal(after, { list: [1, 2], map: new Map([['x', 1]]) })
   assert.is(own.get('a'), after)
   assert.equal(before, { list: [1], map: new Map() })
@@ -156,6 +171,7 @@ test('update changes a value in place or replaces it', () => {
 
 test('values are readonly for the compiler, except in the callback of `update`', () => {
   const own = new Table<{ list: number[] }>([['a', { list: [1] }]])
+
   assert.throws(() => {
     // @ts-expect-error
     own.get('a')?.list.push(2)
@@ -166,6 +182,7 @@ test('values are readonly for the compiler, except in the callback of `update`',
       value.list = []
     })
   }
+
   own.update('a', ({ list }) => void list.push(2))
   const again: readonly number[] | undefined = own.get('a')?.list
   assert.equal(again, [1, 2])
@@ -173,7 +190,9 @@ test('values are readonly for the compiler, except in the callback of `update`',
 
 test('if a state cannot hold a value, the error says where the value is', () => {
   const own = new Table<unknown>()
+
   const { code, message } = errorOf(() => own.set('a1', { list: [() => 1] }))
+
   assert.is(code, 'Unserializable')
   assert.match(message, /^table\['a1'\]: The value at \.list\[0\] is a function/)
   assert.match(errorOf(() => own.set('a', own as never)).message, /is a Table, which can only be a property/)
@@ -182,10 +201,12 @@ test('if a state cannot hold a value, the error says where the value is', () => 
 
 test('a key must be a string of limited length', () => {
   const own = table()
+
   for (const odd of [5, null, undefined, ['a'], {}] as unknown as string[]) {
     assert.equal([own.get(odd), own.has(odd), own.delete(odd)], [undefined, false, false])
     assert.match(errorOf(() => own.set(odd, 1)).message, /the key must be a string/)
   }
+
   own.set('k'.repeat(1024), 1)
   const long = errorOf(() => own.set('k'.repeat(1025), 1))
   assert.equal(long.code, 'BadOption')
@@ -225,8 +246,10 @@ test('changesSince returns the entries that differ from an earlier version, in t
   const many = Array.from({ length: 5000 }, (_, at): [string, object] => [`k${10_000 + at}`, { at }])
   const earlier = new Table<object>(many)
   const later = new Table<object>(earlier)
+
   later.set('k12000', { at: 'other' }).set('k12001', { at: 2001 }).set('k', {}).set('z', {})
   later.delete('k14999')
+
   assert.equal(later.changesSince(earlier), [
     { key: 'k', before: undefined, after: {} },
     { key: 'k12000', before: { at: 2000 }, after: { at: 'other' } },
@@ -248,6 +271,7 @@ test('count is right in a deep tree, after deletions, and for a copy that shares
   for (let place = 0; place < 5_000; place++) {
     if (place % 7 !== 0 && place % 1_000 > 100) table.delete(keyAt(place))
   }
+
   for (const each of [table, before]) {
     for (let place = 0; place < 5_100; place += 131) {
       const range = { from: keyAt(place), below: keyAt((place * 37) % 5_200) }
@@ -263,6 +287,7 @@ test('a value that is no key selects no row, in any method of a table', () => {
     (below: never) => select({ below }),
     () => select([] as never),
   ]
+
   const uses: Record<string, readonly ((value: never) => unknown)[]> = {
     has: [(key) => docs.has(key)],
     get: [(key) => docs.get(key)],
@@ -275,19 +300,23 @@ test('a value that is no key selects no row, in any method of a table', () => {
     range: bounds((range) => docs.range(range).next().value),
     whereRange: bounds((range) => docs.whereRange('org', range).next().value),
   }
+
   for (const [method, each] of Object.entries(uses)) {
     for (const use of each) {
       for (const value of [undefined, null, Number.NaN, [], ['a'], ['acme'], {}, { from: '' }]) {
         let found: unknown
+
         try {
           found = use(value as never)
         } catch (error) {
           assert.is((error as QuorateError).code, 'BadOption')
         }
+
         assert.not(found, `${method} with ${inspect(value)}`)
       }
     }
   }
+
   const withoutKey = ['constructor', 'size', 'clear', 'first', 'last', 'indexedBy', 'changesSince', 'toJSON']
   assert.equal(
     [...Object.keys(uses), ...withoutKey].sort(),

@@ -127,12 +127,14 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
   drain(state, { side, key, other, reverse, count }, reject) {
     const seen: string[] = []
     const rows = state[side]
+
     for (const [at] of rows.range({ from: key, reverse, limit: count * 9 })) {
       seen.push(at)
       rows.delete(at)
       rows.delete(`${at}0`)
       rows.set(`${at}!`, count)
     }
+
     for (const [at] of rows.prefix(other, { reverse: !reverse, limit: count })) rows.delete(at)
     if (count % 5 === 0) reject()
     return seen
@@ -144,12 +146,14 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
       value.tags.push(count)
       return undefined
     })
+
     state[side].update(other, () => 'grown')
     if (count % 4 === 0) reject()
     return grown
   },
   swap(state, { key, other }, reject) {
-    const [a, b] = [state.left.get(key), state.right.get(other)]
+    const a = state.left.get(key)
+    const b = state.right.get(other)
     state.left.set(key, b)
     state.right.set(other, a)
     return state.left.has(other) ? reject() : [a, b]
@@ -173,6 +177,7 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
   look(state, { side, key, other, reverse, count }) {
     const rows = state[side]
     const within = [...rows.range({ from: key, below: other, reverse })]
+
     return [
       within,
       [rows.count({ from: key, below: other }), rows.count({ from: key }), rows.count({ below: key })],
@@ -193,6 +198,7 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
       left.set(at, typeof each === 'object' ? count : { n: count, tags: [] })
       if (seen.length === count) break
     }
+
     left.set(key, value)
     left.delete(other)
     if (count % 5 === 0) reject()
@@ -255,6 +261,7 @@ const naiveCommands: { readonly [name: string]: NaiveCommand<NaiveParts> } = Obj
 function reject(): never {
   throw new Rejection('no')
 }
+
 function naiveReject(): never {
   throw new NaiveRejection('no')
 }
@@ -297,6 +304,7 @@ class RandomLog {
   input(): Input {
     const choose = this.#choose
     const key = () => `${letters[choose(letters.length)]}${letters[choose(letters.length)]}`
+
     return {
       side: choose(2) === 0 ? 'left' : 'right',
       key: key(),
@@ -328,11 +336,13 @@ function describe(outcome: CommandOutcome): string {
 function plain({ total, left, right }: ReadonlyState<State>): unknown {
   return { total, left: [...left], right: [...right], index: keysOf(left.whereRange('mixed')) }
 }
+
 function plainNaive({ total, left: map, right }: NaiveParts): unknown {
   const left = new NaiveTable(map, indexes)
   const index = keysOf(left.whereRange('mixed'))
   return { total, left: [...left.range()], right: [...new NaiveTable(right).range()], index }
 }
+
 const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] =>
   Array.from(entries, ([key]) => key)
 
@@ -362,6 +372,7 @@ function differences(before: Values, after: Values): unknown[] {
     .filter((key) => bytes(before, key) !== bytes(after, key))
     .map((key) => ({ key, before: before.get(key), after: after.get(key) }))
 }
+
 const hex = (value: unknown): string => Buffer.from(encode(value)).toString('hex')
 
 /** Counts of events in all runs. The last test checks that they are high enough. */
@@ -398,32 +409,41 @@ class Run {
 
   play(): void {
     const run = this.#where
+
     this.#apply(1, view({ participants: [member(1)], timeMs: 100 }), [])
+
     for (let index = 2; index <= entriesPerRun; index++) {
       this.#where = `${run}, entry ${index}`
       const [body, sent] = this.#log.next()
       this.#apply(index, body, sent)
       this.#keepStateOrSnapshot(index, body)
     }
+
     for (const { state, before } of this.#kept) assert.equal(plain(state), before, this.#where)
+
     this.#checkHistory()
   }
 
   #apply(index: number, body: EntryBody, sent: readonly Submitted[]): void {
     const before = this.#replicated.state
+
     const { outcomes } = this.#replicated.apply(index, body, one)
     assert.equal(outcomes.map(describe), this.#naive.apply(index, body, sent), this.#where)
     assert.equal(plain(this.#replicated.state), plainNaive(this.#naive.state), this.#where)
+
     this.#checkChanges(before)
     this.#follower.apply(index, body, incarnation(99))
     assert.is(this.#follower.digest(), this.#replicated.digest(), this.#where)
+
     this.#copies[index] = plainNaive(this.#naive.state)
     this.#checkRecords(outcomes, sent)
+
     for (const { type } of outcomes) {
       if (type === 'result') seen.results += 1
       else if (type === 'failed') seen.failures += 1
       else seen.rejections += 1
     }
+
     seen.entriesMax = Math.max(seen.entriesMax, this.#replicated.state.left.size)
   }
 
@@ -459,12 +479,16 @@ class Run {
   #continueSnapshot(capture: Capture, index: number, body: EntryBody): void {
     const { encoder, whole, decoder, chunks, since } = capture
     since.push([index, body])
+
     for (let left = 1 + this.#choose(4); left > 0; left--) {
       const { bytes, isLast } = encoder.next(1 + this.#choose(1500))
+
       chunks.push(bytes)
       decoder.add(bytes)
       if (!isLast) continue
+
       if (whole.length > 0) assert.ok(Buffer.concat(chunks).equals(whole), this.#where)
+
       this.#restoreFollower(decoder, since)
       this.#capture = null
       return
@@ -473,7 +497,9 @@ class Run {
 
   #checkRecords(outcomes: readonly CommandOutcome[], sent: readonly Submitted[]): void {
     const [entry] = this.#history.entries()
+
     if (sent.length === 0 || entry === undefined) return
+
     const records = entry.records.filter(({ kind }) => kind === 'command')
     assert.equal(
       records.map(({ name, input, outcome }) => [name, input, outcome.status]),
@@ -484,6 +510,7 @@ class Run {
 
   #checkHistory(): void {
     const { first, last } = this.#history
+
     for (let index = first; index <= last; index++) {
       assert.equal(
         plain(this.#history.at(index) as State),
@@ -492,6 +519,7 @@ class Run {
       )
     }
     for (const index of [first - 1, last + 1]) assert.is(this.#history.at(index), undefined, this.#where)
+
     seen.historic += last - first
   }
 
@@ -501,9 +529,11 @@ class Run {
     this.#follower = new ReplicatedState<ReadonlyState<State>>(machine, { history: this.#historyLog })
     this.#follower.restoreFrom(decoder)
     assert.is(this.#history.first, this.#follower.index, this.#where)
+
     for (const [index, body] of since) this.#follower.apply(index, body, incarnation(99))
     assert.is(this.#follower.digest(), this.#replicated.digest(), this.#where)
     assert.equal(plain(this.#follower.state), plain(this.#replicated.state), this.#where)
+
     seen.restored += 1
   }
 }
@@ -516,6 +546,7 @@ test('random logs with tables have the same effects on replicas and on a naive m
 
 test('the random logs contained every kind of outcome', () => {
   if (seedAlone !== undefined) return
+
   assert.ok(seen.results > 100 * runs && seen.rejections > 50 * runs, JSON.stringify(seen))
   assert.ok(
     seen.changes > 500 * runs &&

@@ -53,6 +53,7 @@ class Stage {
   change(writes: number): void {
     const { below, key } = this
     if (below(10) === 0) this.#draft = Object.freeze({ ...this.#draft, mode: below(3) })
+
     this.write(({ rows, other }) => {
       if (below(60) === 0) rows.clear()
       if (below(5) === 0) other.set(key(), below(2))
@@ -98,7 +99,9 @@ const stateReads: typeof reads = {
 
 test('the cases cover each member of a table that reads', () => {
   const others = ['constructor', 'set', 'update', 'delete', 'clear']
+
   const members = Object.getOwnPropertyNames(Table.prototype).filter((name) => !others.includes(name))
+
   equal(members.sort(), Object.keys(reads).sort())
 })
 
@@ -116,13 +119,17 @@ for (const [name, bytesMax] of [
         results.set(read, recorded.result)
         readers.add(read, recorded.reads)
       }
+
       for (const create of Object.values({ ...reads, ...stateReads })) {
         for (let count = 0; count < 3; count++) add(create(stage, stage.key(), stage.below(20)))
       }
+
       for (let step = 0; step < 120; step++) {
         const earlier = stage.state
+
         stage.change(stage.below(4))
         for (const read of readers.removeAffected(earlier, stage.state)) add(read)
+
         for (const [read, result] of results) ok(isDeepStrictEqual(read(stage.state), result), `${read}`)
         is(readers.size, results.size)
       }
@@ -134,7 +141,9 @@ test('a write concerns no other readers', () => {
   const stage = new Stage(1, 1)
   const set = (key: string, owner: number) =>
     stage.write(({ rows }) => rows.set(key, { owner, tags: [], count: 0 }))
+
   for (const key of ['a/1', 'b/1', 'c/1']) set(key, 1)
+
   const cases: Record<string, Read> = {
     mode: ({ mode }) => mode,
     other: ({ other }) => [...other],
@@ -151,6 +160,7 @@ test('a write concerns no other readers', () => {
       [1, 2, 3].map((id): [string, Read] => [`owner ${id}`, ({ rows }) => rows.where('owner', id)]),
     ),
   }
+
   const findConcerned = (write: () => void): string[] => {
     const readers = new Readers<string>(2 ** 30)
     const earlier = stage.state
@@ -158,6 +168,7 @@ test('a write concerns no other readers', () => {
     write()
     return readers.removeAffected(earlier, stage.state).sort()
   }
+
   equal(
     findConcerned(() => set('b/1', 2)),
     ['b', 'get', 'owner 1', 'owner 2'],
@@ -172,13 +183,16 @@ test('a huge change concerns all readers of its table, and no others', () => {
   const stage = new Stage(1, 1)
   const readers = new Readers<string>(2 ** 30)
   const earlier = stage.state
+
   for (const name of ['rows', 'other'] as const) {
     readers.add(name, recordReads(earlier, (state) => state[name].get('z')).reads)
   }
+
   stage.write(({ other }) => {
     for (let key = 0; key <= 10_000; key++) other.set(`${key}`, 0)
     other.set('z', 0)
   })
+
   equal(readers.removeAffected(earlier, stage.state), ['other'])
 })
 
@@ -218,9 +232,11 @@ test("a selection's changes lead from its earlier rows to its later ones, even i
   for (const [seed, keyCount] of (isSample ? [10, 200] : [10, 200, 4_000]).entries()) {
     const stage = new Stage(seed, keyCount)
     stage.change(keyCount)
+
     for (let step = 0; step < 25; step++) {
       const earlier = stage.state
       stage.change([1, 5, 300][step % 3] as number)
+
       for (const select of selections) {
         const selection = Selection.of(select(earlier)) as Selection
         const rows = replayChanges(selection, earlier, stage)
@@ -239,13 +255,16 @@ test('the ids of selections differ by table, index and bounds', () => {
     rows.where('owner', '3' as never),
     rows.whereRange('owner', { from: 3, below: 3 }),
   ]
+
   const all = [...selections.map((select) => select(state)), ...more]
+
   is(new Set(all.map((each) => Selection.of(each)?.id)).size, all.length)
   is(Selection.of(rows.prefix('1'))?.id, Selection.of(rows.range({ from: '1', below: '2' }))?.id)
 })
 
 test('rows with a limit, and a new table, are no selection', () => {
   const { rows } = new Stage(1, 1).state
+
   for (const value of [rows.prefix('a', { limit: 1 }), new Table()]) {
     throws(
       () => Selection.of(value),
