@@ -9,7 +9,7 @@ test('known names and an empty list are accepted', () => {
   assert.is(unknownName([], known, 'option '), null)
 })
 
-const nearest: readonly [given: string, meant: string][] = [
+const typos: readonly [typo: string, intended: string][] = [
   ['voter', 'voters'],
   ['votres', 'voters'],
   ['vieww', 'view'],
@@ -18,9 +18,9 @@ const nearest: readonly [given: string, meant: string][] = [
   ['onMembershp', 'onMembership'],
 ]
 
-for (const [given, meant] of nearest) {
-  test(`an error about ${given} suggests ${meant}`, () => {
-    assert.is(unknownName([given], known, 'option '), `there is no option ${given}. Did you mean ${meant}?`)
+for (const [typo, intended] of typos) {
+  test(`an error about ${typo} suggests ${intended}`, () => {
+    assert.is(unknownName([typo], known, 'option '), `there is no option ${typo}. Did you mean ${intended}?`)
   })
 }
 

@@ -1,6 +1,6 @@
-// Random choices for tests. The same seed gives the same choices, so that a failure can be repeated.
+// Random choices for tests. The same seed gives the same choices, so that a failure can be reproduced.
 
-/** Returns a function that draws an integer from 0 to `count` - 1, by the generator mulberry32. */
+/** Returns a function that draws an integer from 0 to `count` - 1, using the mulberry32 generator. */
 export function choiceFrom(seed: number): (count: number) => number {
   let state = seed
   return (count) => {

@@ -1,4 +1,4 @@
-// Each check finds its violation in a log that was written by hand, and finds nothing in a correct log.
+// Each check must detect its violation in a handwritten log, and report nothing for a correct log.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -47,11 +47,11 @@ const b = message(one, 'b')
 const c = message(one, 'c')
 const reply = message(two, 'reply')
 
-function assertFound(logs: readonly MemberLog[], expected: RegExp): void {
-  const found = logViolations(logs)
+function assertViolation(logs: readonly MemberLog[], expected: RegExp): void {
+  const violations = logViolations(logs)
   assert.ok(
-    found.some((violation) => expected.test(violation)),
-    `${expected} is not in: ${found.join('\n') || 'nothing found'}`,
+    violations.some((violation) => expected.test(violation)),
+    `${expected} is not in: ${violations.join('\n') || 'nothing found'}`,
   )
 }
 
@@ -65,11 +65,11 @@ test('equal logs are correct', () => {
 })
 
 test('a membership must start with a view', () => {
-  assertFound([log(one, ['a'], message(one, 'a'))], /"message a.*" where only view may come/)
+  assertViolation([log(one, ['a'], message(one, 'a'))], /"message a.*" where only view may come/)
 })
 
 test('no message may come between down and up', () => {
-  assertFound([log(one, ['a'], joined, down, message(one, 'a'))], /where only up, down may come/)
+  assertViolation([log(one, ['a'], joined, down, message(one, 'a'))], /where only up, down may come/)
 })
 
 test('after down and up, the same message may be delivered again', () => {
@@ -80,58 +80,61 @@ test('after down and up, the same message may be delivered again', () => {
 })
 
 test('a view must include the member itself', () => {
-  assertFound([log(one, [], joined, view('membership', 4, [two]))], /lacks the member itself/)
+  assertViolation([log(one, [], joined, view('membership', 4, [two]))], /lacks the member itself/)
 })
 
 test('the members of a view must be sorted', () => {
-  assertFound([log(one, [], view('membership', 4, [two, one]))], /not sorted/)
+  assertViolation([log(one, [], view('membership', 4, [two, one]))], /not sorted/)
 })
 
 test('a view with the cause `membership` must name the same ring as the previous view', () => {
-  assertFound([log(one, [], joined, view('membership', 8, both))], /names another ring/)
+  assertViolation([log(one, [], joined, view('membership', 8, both))], /names another ring/)
 })
 
 test('the sender of a message must be in the view', () => {
-  assertFound([log(one, [], joined, message(three, 'x'))], /3\/10 x.* in the view/)
+  assertViolation([log(one, [], joined, message(three, 'x'))], /3\/10 x.* in the view/)
 })
 
 test('a message must not be delivered twice', () => {
-  assertFound(
+  assertViolation(
     [log(one, ['a'], joined, message(one, 'a'), next, message(one, 'a'))],
     /delivered 1\/10 a.* twice/,
   )
 })
 
 test('a member must not see a ring twice', () => {
-  assertFound([log(one, [], joined, next, view('ring', 4, both))], /saw ring 1:4 twice/)
+  assertViolation([log(one, [], joined, next, view('ring', 4, both))], /saw ring 1:4 twice/)
 })
 
 test('the first view of a ring must have the same members everywhere', () => {
   const logs = [log(one, [], joined, next), log(two, [], joined, view('ring', 8, [two]))]
-  assertFound(logs, /first view of ring 1:8 is \[2\/10\] for one member and \[1\/10,2\/10\] for another/)
+  assertViolation(logs, /first view of ring 1:8 is \[2\/10\] for one member and \[1\/10,2\/10\] for another/)
 })
 
 test('all members must report the same quorum for a ring, in views and in quorum events', () => {
-  const said: TransportEvent = { type: 'quorum', ring: { nodeid: 1, seq: 4n }, quorate: false }
-  assertFound([log(one, [], joined), log(two, [], joined, said)], /quorum of ring 1:4 is false/)
+  const quorumLost: TransportEvent = { type: 'quorum', ring: { nodeid: 1, seq: 4n }, quorate: false }
+  assertViolation([log(one, [], joined), log(two, [], joined, quorumLost)], /quorum of ring 1:4 is false/)
   assertClean(log(one, [], joined), log(two, [], view('membership', 4, both, null)))
 })
 
 test('a delivered message must have been sent', () => {
-  assertFound([log(one, ['a'], joined, message(one, 'A'))], /although nobody sent it/)
+  assertViolation([log(one, ['a'], joined, message(one, 'A'))], /although nobody sent it/)
 })
 
 test('messages of one sender must be delivered in order', () => {
-  assertFound([log(one, ['a', 'b'], joined, message(one, 'b'), message(one, 'a'))], /after a later message/)
+  assertViolation(
+    [log(one, ['a', 'b'], joined, message(one, 'b'), message(one, 'a'))],
+    /after a later message/,
+  )
 })
 
 test('messages of one sender must have no gap while a ring lasts, but may have one between rings', () => {
-  assertFound([log(one, ['a', 'b', 'c'], joined, a, c)], /1 message\(s\) before it were left out/)
+  assertViolation([log(one, ['a', 'b', 'c'], joined, a, c)], /1 message\(s\) before it were left out/)
   assertClean(log(one, ['a', 'b', 'c'], joined, a, next, c))
 })
 
 test('all members must deliver the messages of a ring in the same order', () => {
-  assertFound(
+  assertViolation(
     [log(one, ['a'], joined, a, reply), log(two, ['reply'], joined, reply, a)],
     /messages in different orders/,
   )
@@ -150,13 +153,13 @@ test('members that stay together may have different gaps when their ring breaks'
 
 test('a gap must be followed by a new ring', () => {
   const logs = [settledLog(one, ['a'], a, reply), settledLog(two, ['reply'], reply)]
-  assertFound(logs, /2\/10 missed 1\/10 a.*followed by a new ring/)
+  assertViolation(logs, /2\/10 missed 1\/10 a.*followed by a new ring/)
 })
 
 test('while a ring lasts, a member may lag but must not deliver something else', () => {
   const sender = settledLog(one, ['a', 'b'], a, b)
   assertClean(sender, settledLog(two, ['reply'], a))
-  assertFound([sender, settledLog(two, ['reply'], a, reply)], /delivered 1\/10 b.* where 2\/10 delivered/)
+  assertViolation([sender, settledLog(two, ['reply'], a, reply)], /delivered 1\/10 b.* where 2\/10 delivered/)
 })
 
 test('all members may die between a gap and the next ring', () => {
@@ -172,16 +175,16 @@ test('a message that is sent after a gap must wait for the next ring', () => {
 
   assertClean(...replyAfter(1, reply, next))
   assertClean(...replyAfter(2, next, reply))
-  assertFound(replyAfter(2, reply, next), /missed 1\/10 b.*sent after a gap/)
+  assertViolation(replyAfter(2, reply, next), /missed 1\/10 b.*sent after a gap/)
 })
 
 test("a gap must not hide a member's own messages", () => {
   const receiver = settledLog(two, [], a, next)
 
   assertClean(settledLog(one, ['a'], down), receiver)
-  assertFound([settledLog(one, ['a'], next), receiver], /missed its own message/)
-  assertFound([settledLog(one, ['a'], next, a), receiver], /missed its own message/)
-  assertFound([settledLog(one, ['a', 'b', 'c'], a, c, next)], /left out/)
+  assertViolation([settledLog(one, ['a'], next), receiver], /missed its own message/)
+  assertViolation([settledLog(one, ['a'], next, a), receiver], /missed its own message/)
+  assertViolation([settledLog(one, ['a', 'b', 'c'], a, c, next)], /left out/)
 })
 
 test('a member may miss a view only when its ring breaks', () => {
@@ -192,7 +195,7 @@ test('a member may miss a view only when its ring breaks', () => {
   ]
 
   assertClean(...missJoin(message(three, 'x'), view('ring', 8, all)))
-  assertFound(missJoin(), /delivered 1\/10 a.* in the view/)
+  assertViolation(missJoin(), /delivered 1\/10 a.* in the view/)
 })
 
 test('no message of the old ring may follow the reason `node-lost`', () => {
@@ -201,7 +204,7 @@ test('no message of the old ring may follow the reason `node-lost`', () => {
 
   assertClean(log(one, ['a'], joined, died, a))
   assertClean(log(one, ['a'], joined, lost, view('ring', 8, [one]), a))
-  assertFound([log(one, ['a'], joined, lost, a)], /after a node was lost/)
+  assertViolation([log(one, ['a'], joined, lost, a)], /after a node was lost/)
 })
 
 test('the two sides of a partition may deliver different messages', () => {
@@ -215,8 +218,8 @@ test('the two sides of a partition may deliver different messages', () => {
 })
 
 test('a member that left and returned during one ring may have missed messages', () => {
-  const back = [view('membership', 4, [one]), view('membership', 4, both), next]
-  assertClean(log(one, ['a'], alone, joined, message(one, 'a'), ...back), log(two, [], joined, next))
+  const rejoin = [view('membership', 4, [one]), view('membership', 4, both), next]
+  assertClean(log(one, ['a'], alone, joined, message(one, 'a'), ...rejoin), log(two, [], joined, next))
 })
 
 test('after a merge, a member may miss the first messages of a sender, but no later ones', () => {
@@ -229,20 +232,20 @@ test('after a merge, a member may miss the first messages of a sender, but no la
   const sender = log(one, ['a', 'b'], ...before(one), merged, a, b, reply)
 
   assertClean(sender, log(two, ['reply'], ...before(two), merged, b, reply))
-  assertFound([sender, log(two, ['reply'], ...before(two), merged, a, reply)], /missed 1\/10 b/)
+  assertViolation([sender, log(two, ['reply'], ...before(two), merged, a, reply)], /missed 1\/10 b/)
 })
 
 test('a member that joins must deliver exactly the messages after its view', () => {
   const sender = log(one, ['a', 'b', 'c'], alone, a, joined, b, c, reply)
 
   assertClean(sender, log(two, ['reply'], joined, b, c, reply))
-  assertFound([sender, log(two, ['reply'], joined, b, reply)], /missed 1\/10 c/)
-  assertFound([sender, log(two, ['reply'], joined, a, b, c, reply)], /delivered 1\/10 a.* in the view/)
+  assertViolation([sender, log(two, ['reply'], joined, b, reply)], /missed 1\/10 c/)
+  assertViolation([sender, log(two, ['reply'], joined, a, b, c, reply)], /delivered 1\/10 a.* in the view/)
 })
 
 test('with `hasHiddenRings`, any new ring may be a merge', () => {
   const logs = [settledLog(one, ['a', 'b'], a, b), settledLog(two, [], b)]
-  assertFound(logs, /missed 1\/10 a/)
+  assertViolation(logs, /missed 1\/10 a/)
   assert.equal(logViolations(logs, { hasHiddenRings: true }), [])
 })
 

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { voteLockContract } from './vote-lock.ts'
 
-test('the contract detects a lock that gives the vote to several processes at once', async () => {
+test('the contract detects a lock that lets several processes hold the vote concurrently', async () => {
   const faulty = { take: async () => ({ release: async () => {} }) }
   const contract = voteLockContract(faulty, 'faulty')
 

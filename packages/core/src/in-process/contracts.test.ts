@@ -15,7 +15,7 @@ import { MemoryNetwork } from './memory-network.ts'
 import { MemoryDisk } from './memory-storage.ts'
 import { MemoryVoteLock } from './memory-vote-lock.ts'
 
-function cluster(count: number, quorum: 'before' | 'after'): ContractCluster {
+function createCluster(count: number, quorum: 'before' | 'after'): ContractCluster {
   const nodes = Array.from({ length: count }, (_, index) => index + 1)
   const network = new MemoryNetwork({ nodes, quorum, mergeLoss: 2, queueMessagesMax: 64 })
 
@@ -34,7 +34,7 @@ function cluster(count: number, quorum: 'before' | 'after'): ContractCluster {
 for (const quorum of takeSample(['before', 'after'] as const, 1)) {
   const subject: TransportContractSubject = {
     abilities: ['partition', 'kill', 'restart'],
-    open: async (count) => cluster(count, quorum),
+    open: async (count) => createCluster(count, quorum),
   }
   const contract = suite(`transport contract: in-memory network that reports quorum ${quorum} the view`)
   for (const { name, run } of transportContract(subject)) contract(name, run)
@@ -64,7 +64,7 @@ voteLock.run()
 
 const disk = suite('in-memory disk')
 
-disk('a disk refuses a second storage until the first is closed', async () => {
+disk('a disk cannot be opened again until it is closed', async () => {
   const memory = new MemoryDisk()
 
   const first = memory.open()

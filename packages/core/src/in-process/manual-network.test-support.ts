@@ -12,8 +12,8 @@ export interface LoggedMember extends MemberLog {
 }
 
 /**
- * Returns a network that does nothing by itself. The view of a new ring says whether the ring is quorate,
- * unless `options.quorum` is `'after'`.
+ * Returns a network that only advances when the test steps it. The view of a new ring says whether the ring
+ * is quorate, unless `options.quorum` is `'after'`.
  */
 export function manualNetwork(
   nodes: readonly number[],
@@ -22,7 +22,7 @@ export function manualNetwork(
   return new MemoryNetwork({ nodes, schedule: 'manual', quorum: 'before', ...options })
 }
 
-/** Joins a group, and takes steps until the first view was delivered. */
+/** Joins a group, and runs the network until the first view is delivered. */
 export async function joinLogged(
   network: MemoryNetwork,
   nodeid: number,
@@ -31,6 +31,7 @@ export async function joinLogged(
   const events: TransportEvent[] = []
   const joining = network.node(nodeid).join(group, (event) => events.push(event))
   network.drain()
+
   const channel = await joining
   network.drain()
   return loggedMember(channel, events)
@@ -64,6 +65,7 @@ export function allEvents({ events }: LoggedMember): string[] {
   return events.map((event) => {
     if (event.type === 'message') return Buffer.from(event.bytes).toString()
     if (event.type !== 'view') return event.type === 'quorum' ? `quorum ${event.quorate}` : event.type
+
     const nodes = event.members.map(({ nodeid }) => nodeid)
     return event.cause === 'ring' ? `ring [${nodes}]` : `members [${nodes}]`
   })

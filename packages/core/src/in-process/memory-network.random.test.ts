@@ -16,7 +16,7 @@ import type { MemoryNetwork } from './memory-network.ts'
 const allRuns = process.env['QUORATE_TEST_ALL'] === '1' ? 3000 : 600
 const runs = isSample ? 150 : allRuns
 const operationsPerRun = 60
-const seedAlone = process.env['QUORATE_SEED']
+const onlySeed = process.env['QUORATE_SEED']
 
 class RandomRun {
   /** Whether rings may break before their nodes have agreed on the members. */
@@ -26,13 +26,13 @@ class RandomRun {
   readonly #choose: (count: number) => number
   readonly #network: MemoryNetwork
   readonly #down = new Set<number>()
-  readonly #ended = new Set<LoggedMember>()
+  readonly #stopped = new Set<LoggedMember>()
   readonly members: LoggedMember[] = []
 
   /** Nodes whose daemon has died at least once. Messages of their members can be lost. */
   readonly broken = new Set<number>()
 
-  #said = 0
+  #messageCount = 0
 
   constructor(seed: number) {
     this.#choose = choiceFrom(seed)
@@ -66,12 +66,13 @@ class RandomRun {
     )
   }
 
-  /** Returns the members that did not deliver all of their own messages although their membership lasted. */
-  ownMissing(): string[] {
-    const lasting = this.members.filter(
-      (member) => !this.#ended.has(member) && !this.broken.has(member.self.nodeid),
+  /** Describes the members that stayed in the group but did not deliver all of their own messages. */
+  findLostOwnMessages(): string[] {
+    const uninterrupted = this.members.filter(
+      (member) => !this.#stopped.has(member) && !this.broken.has(member.self.nodeid),
     )
-    return lasting.flatMap(({ self, sent, events }) => {
+
+    return uninterrupted.flatMap(({ self, sent, events }) => {
       const own = events.filter(
         (event) => event.type === 'message' && memberKey(event.from) === memberKey(self),
       )
@@ -81,18 +82,18 @@ class RandomRun {
     })
   }
 
-  /** Returns the living members whose last view lacks a living member, or contains one that has ended. */
-  apartAtTheEnd(): string[] {
-    const living = this.members.filter((member) => !this.#ended.has(member))
-    const wanted = living
+  /** Describes the live members whose last view omits a live member or includes a stopped one. */
+  findWrongFinalViews(): string[] {
+    const living = this.members.filter((member) => !this.#stopped.has(member))
+    const expected = living
       .map(({ self }) => memberKey(self))
       .sort()
       .join()
 
     return living.flatMap(({ self, events }) => {
       const view = events.findLast((event) => event.type === 'view')
-      const seen = view?.members.map(memberKey).sort().join()
-      return seen === wanted ? [] : [`${memberKey(self)} ends in [${seen}], not in [${wanted}]`]
+      const actual = view?.members.map(memberKey).sort().join()
+      return actual === expected ? [] : [`${memberKey(self)} ends in [${actual}], not in [${expected}]`]
     })
   }
 
@@ -107,7 +108,7 @@ class RandomRun {
     else if (operation < 37) this.#reform()
     else if (operation < 38) this.#crashOrRestart()
     else if (operation < 39) this.#join(this.#node())
-    else await this.#end()
+    else await this.#stopMember()
   }
 
   #steps(): void {
@@ -115,9 +116,9 @@ class RandomRun {
   }
 
   #say(): void {
-    const speakers = this.members.filter((member) => !this.#ended.has(member))
-    this.#said += 1
-    speakers[this.#choose(Math.max(1, speakers.length))]?.say(`message ${this.#said}`)
+    const speakers = this.members.filter((member) => !this.#stopped.has(member))
+    this.#messageCount += 1
+    speakers[this.#choose(Math.max(1, speakers.length))]?.say(`message ${this.#messageCount}`)
   }
 
   #node(): number {
@@ -149,16 +150,18 @@ class RandomRun {
   /** The join completes during later steps, or fails if the daemon dies. */
   #join(nodeid: number): void {
     if (this.#down.has(nodeid)) return
+
     const events: TransportEvent[] = []
     const joining = this.#network.node(nodeid).join('group', (event) => events.push(event))
     const joined = (channel: Channel) => this.members.push(loggedMember(channel, events))
     void joining.then(joined, ({ message }: Error) => assert.match(message, /daemon of node \d died/))
   }
 
-  async #end(): Promise<void> {
+  async #stopMember(): Promise<void> {
     const member = this.members[this.#choose(this.members.length)]
-    if (member === undefined || this.#ended.has(member)) return
-    this.#ended.add(member)
+    if (member === undefined || this.#stopped.has(member)) return
+
+    this.#stopped.add(member)
     if (this.#choose(2) === 0) await member.channel.close()
     else this.#network.killProcess(member.self)
   }
@@ -180,27 +183,24 @@ async function playRun(seed: number): Promise<RandomRun> {
 }
 
 test('random runs keep the guarantees of the transport port', async () => {
-  const seeds =
-    seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
+  const seeds = onlySeed === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(onlySeed)]
+
   for (const seed of seeds) {
     const run = await playRun(seed)
+    if (onlySeed !== undefined) console.log(run.transcript().join('\n'))
 
-    if (seedAlone !== undefined) console.log(run.transcript().join('\n'))
-
-    const found = [
+    const violations = [
       ...logViolations(run.members, { hasHiddenRings: run.aborts }),
-      ...run.ownMissing(),
-      ...run.apartAtTheEnd(),
+      ...run.findLostOwnMessages(),
+      ...run.findWrongFinalViews(),
     ]
-
-    assert.equal(found, [], `Seed ${seed}`)
+    assert.equal(violations, [], `Seed ${seed}`)
   }
 })
 
-test('equal seeds give equal events, and different seeds different ones', async () => {
+test('the same seed produces the same events, and a different seed does not', async () => {
   const first = await playRun(7)
   const again = await playRun(7)
-
   const other = await playRun(8)
 
   assert.equal(first.transcript(), again.transcript())

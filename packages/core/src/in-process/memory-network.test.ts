@@ -16,11 +16,11 @@ import {
 } from './manual-network.test-support.ts'
 import { MemoryNetwork, type MemoryNetworkOptions } from './memory-network.ts'
 
-type Three = [LoggedMember, LoggedMember, LoggedMember]
+type ThreeMembers = [LoggedMember, LoggedMember, LoggedMember]
 
-async function three(options = {}): Promise<[MemoryNetwork, ...Three]> {
+async function createThreeMembers(options = {}): Promise<[MemoryNetwork, ...ThreeMembers]> {
   const network = manualNetwork([1, 2, 3], options)
-  return [network, ...((await joinAll(network, [1, 2, 3])) as Three)]
+  return [network, ...((await joinAll(network, [1, 2, 3])) as ThreeMembers)]
 }
 
 test('every node knows the ids of all configured nodes, including nodes that are down', async () => {
@@ -33,7 +33,7 @@ test('every node knows the ids of all configured nodes, including nodes that are
 })
 
 test('a message that has reached no other node is delivered only to its sender, before the next view', async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
 
   network.withhold(2)
   network.withhold(3)
@@ -47,7 +47,7 @@ test('a message that has reached no other node is delivered only to its sender, 
 })
 
 test('nodes that move to a new ring together exchange the messages that one of them received', async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
 
   network.withhold(3)
   a.say('seen by 2')
@@ -63,7 +63,7 @@ test('nodes that move to a new ring together exchange the messages that one of t
 // A gap is a message that a node lacks, although it has later ones.
 
 test('after a gap, a received message is delivered if its sender moves to the same new ring', async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
 
   network.withhold(2, [1])
   network.withhold(3, [1])
@@ -82,7 +82,7 @@ test('after a gap, a received message is delivered if its sender moves to the sa
 })
 
 test('after a gap, a received message is not delivered if its sender moves to another ring', async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
 
   network.withhold(2, [1])
   network.withhold(3, [1])
@@ -101,7 +101,7 @@ test('after a gap, a received message is not delivered if its sender moves to an
 })
 
 test('a message is lost if the only node that had it has left the ring', async () => {
-  const [network, a, b] = await three()
+  const [network, a, b] = await createThreeMembers()
 
   network.withhold(2)
   network.withhold(3)
@@ -115,8 +115,8 @@ test('a message is lost if the only node that had it has left the ring', async (
   assert.equal(orderedEvents(b), [], 'node 2 has not noticed that node 1 is gone')
 })
 
-test('a ring change ends `withhold`', async () => {
-  const [network, a, b] = await three()
+test('a ring change cancels `withhold`', async () => {
+  const [network, a, b] = await createThreeMembers()
 
   network.withhold(2)
   network.reform([1, 2, 3])
@@ -127,7 +127,7 @@ test('a ring change ends `withhold`', async () => {
 })
 
 test('messages that a dying daemon had queued are lost and take no room in the new queue', async () => {
-  const [network, , b] = await three({ queueMessagesMax: 1 })
+  const [network, , b] = await createThreeMembers({ queueMessagesMax: 1 })
 
   b.say('gone')
   network.crashNode(2)
@@ -140,7 +140,7 @@ test('messages that a dying daemon had queued are lost and take no room in the n
 })
 
 test('a message that is accepted in one view can be ordered and delivered in the next', async () => {
-  const [network, a, b] = await three()
+  const [network, a, b] = await createThreeMembers()
 
   a.say('accepted before the partition')
   network.partition([[1, 2], [3]])
@@ -152,7 +152,7 @@ test('a message that is accepted in one view can be ordered and delivered in the
 })
 
 test('at a merge, the first messages that a sender has queued do not reach nodes from other rings', async () => {
-  const [network, a, b, c] = await three({ mergeLoss: 2 })
+  const [network, a, b, c] = await createThreeMembers({ mergeLoss: 2 })
 
   network.partition([[1], [2, 3]])
   network.drain()
@@ -169,7 +169,7 @@ test('at a merge, the first messages that a sender has queued do not reach nodes
 })
 
 test("a new ring of the same members causes one view, with cause 'ring'", async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
 
   network.reform([1, 2, 3])
   network.drain()
@@ -181,7 +181,7 @@ test("a new ring of the same members causes one view, with cause 'ring'", async 
 // have agreed, the sync is aborted.
 
 test('members do not notice a partition if the syncs of both sides and the first sync after the merge are aborted', async () => {
-  const [network, a, b] = await three()
+  const [network, a, b] = await createThreeMembers()
 
   network.withhold(2)
   network.withhold(3)
@@ -198,7 +198,7 @@ test('members do not notice a partition if the syncs of both sides and the first
 })
 
 test('members notice a partition if the merged ring completes its sync, even if neither side did', async () => {
-  const [network, a] = await three()
+  const [network, a] = await createThreeMembers()
 
   network.reform([1], { aborted: true })
   network.reform([2, 3], { aborted: true })
@@ -209,7 +209,7 @@ test('members notice a partition if the merged ring completes its sync, even if 
 })
 
 test("a quorum notification that comes after its ring's view is a separate event", async () => {
-  const [network, a] = await three({ quorum: 'after' })
+  const [network, a] = await createThreeMembers({ quorum: 'after' })
 
   network.partition([[1], [2, 3]])
   network.drain()
@@ -222,7 +222,7 @@ test("a quorum notification that comes after its ring's view is a separate event
 })
 
 test("a quorum notification that comes before its ring's view becomes part of that view", async () => {
-  const [network, a] = await three({ quorum: 'before' })
+  const [network, a] = await createThreeMembers({ quorum: 'before' })
 
   network.partition([[1], [2, 3]])
   network.drain()
@@ -235,7 +235,7 @@ test("a quorum notification that comes before its ring's view becomes part of th
 })
 
 test('a ring is quorate if it has the majority of the configured votes', async () => {
-  const [network, a, b] = await three({ votes: { 1: 3 }, quorum: 'after' })
+  const [network, a, b] = await createThreeMembers({ votes: { 1: 3 }, quorum: 'after' })
 
   network.partition([[1], [2, 3]])
   network.drain()
@@ -256,7 +256,6 @@ test('a ring with half of the votes is not quorate', async () => {
 
 test('ring ids never repeat, even if a node restarts alone', async () => {
   const network = manualNetwork([1])
-
   const [a] = await joinAll(network, [1])
   assert.ok(a !== undefined)
 
@@ -271,7 +270,7 @@ test('ring ids never repeat, even if a node restarts alone', async () => {
 })
 
 test('unread events are lost when the daemon dies, but a lost `drain` event is sent again', async () => {
-  const [network, , b] = await three({ queueMessagesMax: 1 })
+  const [network, , b] = await createThreeMembers({ queueMessagesMax: 1 })
 
   b.say('never heard')
   assert.is(b.say('refused'), false)
@@ -290,8 +289,8 @@ test('`join` fails if the daemon is down or dies during the join', async () => {
   const joining = network.node(1).join('group', () => {})
   network.crashNode(1)
 
-  for (const refused of [joining, network.node(1).join('group', () => {})]) {
-    const message = await refused.then(
+  for (const attempt of [joining, network.node(1).join('group', () => {})]) {
+    const message = await attempt.then(
       () => 'joined',
       ({ message }: Error) => message,
     )
@@ -300,7 +299,7 @@ test('`join` fails if the daemon is down or dies during the join', async () => {
 })
 
 test('a process that closes its channel while it rejoins the group does not remain a member', async () => {
-  const [network, a, b] = await three()
+  const [network, a, b] = await createThreeMembers()
 
   network.crashNode(2)
   network.restartNode(2)
@@ -348,19 +347,20 @@ test('a listener that closes its channel receives nothing more, not even events 
 })
 
 test('each receiver gets its own copy of a message', async () => {
-  const [network, a, b, c] = await three()
+  const [network, a, b, c] = await createThreeMembers()
   const bytes = Buffer.from('mine')
 
   a.channel.send(bytes)
   bytes.fill(0)
   network.drain()
+
   const received = [a, b, c].map(({ events }) => events.find((event) => event.type === 'message')?.bytes)
   received[0]?.fill(1)
   assert.equal(Buffer.from(received[1] ?? []).toString(), 'mine')
 
   received[1]?.fill(2)
   assert.equal(Buffer.from(received[2] ?? []).toString(), 'mine')
-  assert.is(new Set(received.map((it) => it?.buffer)).size, 3, 'no memory is shared')
+  assert.is(new Set(received.map((copy) => copy?.buffer)).size, 3, 'no memory is shared')
 })
 
 test('an error that a listener throws becomes an uncaught exception, and the events continue', async () => {
@@ -382,7 +382,6 @@ test('an error that a listener throws becomes an uncaught exception, and the eve
 test('each process of a node is a separate member', async () => {
   const network = manualNetwork([1])
   const first = await joinLogged(network, 1)
-
   const second = await joinLogged(network, 1)
   assert.not.equal(first.self, second.self)
 
@@ -391,12 +390,15 @@ test('each process of a node is a separate member', async () => {
   assert.equal(orderedEvents(first), ['members [1]', 'members [1,1]', 'hello'])
 })
 
-function refused(call: () => unknown, message: RegExp): void {
-  assert.throws(call, ({ code, message: said }: QuorateError) => code === 'BadOption' && message.test(said))
+function assertBadOption(call: () => unknown, message: RegExp): void {
+  assert.throws(
+    call,
+    ({ code, message: actual }: QuorateError) => code === 'BadOption' && message.test(actual),
+  )
 }
 
 test('after `killProcess`, the code of the process still runs, but can send nothing', async () => {
-  const [network, a, b] = await three()
+  const [network, a, b] = await createThreeMembers()
 
   network.killProcess(a.channel.self)
   assert.is(a.channel.send(new Uint8Array(1)), false)
@@ -405,27 +407,32 @@ test('after `killProcess`, the code of the process still runs, but can send noth
   assert.equal(orderedEvents(b), ['members [2,3]'])
 })
 
-test('errors about impossible calls say what is wrong', () => {
+test('an invalid call throws an error that says what is wrong', () => {
   const network = manualNetwork([1, 2, 3])
-  refused(
+
+  assertBadOption(
     () => network.partition([[1], [2]]),
     /contain each of the nodes 1,2,3 once \(got \[ \[ 1 \], \[ 2 \] \]\)/,
   )
-  refused(() => network.partition([1, 2, 3] as never), /must be lists of node ids .*\(got \[ 1, 2, 3 \]\)/)
-  refused(() => network.partition(undefined as never), /\(got undefined\)/)
-  refused(() => network.node(4), /no node 4\. This network has the nodes 1,2,3/)
+  assertBadOption(
+    () => network.partition([1, 2, 3] as never),
+    /must be lists of node ids .*\(got \[ 1, 2, 3 \]\)/,
+  )
+  assertBadOption(() => network.partition(undefined as never), /\(got undefined\)/)
+  assertBadOption(() => network.node(4), /no node 4\. This network has the nodes 1,2,3/)
+
   network.crashNode(2)
-  refused(() => network.reform([1, 2]), /Node 2 is down/)
-  refused(() => network.reform([]), /reform: the list of nodes is empty/)
-  refused(() => network.reform([1, 1]), /reform: the list of nodes contains node 1 twice/)
-  refused(() => network.withhold(1, [4]), /no node 4/)
-  refused(() => network.killProcess({ nodeid: 1, pid: 9 }), /no process 9/)
+  assertBadOption(() => network.reform([1, 2]), /Node 2 is down/)
+  assertBadOption(() => network.reform([]), /reform: the list of nodes is empty/)
+  assertBadOption(() => network.reform([1, 1]), /reform: the list of nodes contains node 1 twice/)
+  assertBadOption(() => network.withhold(1, [4]), /no node 4/)
+  assertBadOption(() => network.killProcess({ nodeid: 1, pid: 9 }), /no process 9/)
 })
 
 // biome-ignore lint/suspicious/noExplicitAny: callers without types can pass anything.
-type Wrong = { readonly [Name in keyof MemoryNetworkOptions]?: any }
+type UntypedOptions = { readonly [Name in keyof MemoryNetworkOptions]?: any }
 
-const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
+const invalidOptions: readonly [description: string, options: UntypedOptions, message: RegExp][] = [
   ['a duplicate node', { nodes: [1, 1] }, /MemoryNetwork: nodes contains node 1 twice: list it once/],
   [
     'a number instead of a list of nodes',
@@ -434,7 +441,7 @@ const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
   ],
   ['an empty list of nodes', { nodes: [] }, /nodes is empty/],
   ['a node id of 0', { nodes: [0] }, /nodes has the invalid node id 0: a node id is a whole number/],
-  ['a misspelt option', { node: [1] } as Wrong, /there is no option node. Did you mean nodes/],
+  ['a misspelt option', { node: [1] } as UntypedOptions, /there is no option node. Did you mean nodes/],
   [
     'an unknown schedule',
     { schedule: 'random' },
@@ -447,13 +454,17 @@ const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
     { queueMessagesMax: 0 },
     /queueMessagesMax must be an integer of at least 1 \(got 0\)/,
   ],
-  ['a size as text', { messageBytesMax: '1MB' }, /messageBytesMax must be an integer .*\(got '1MB'\)/],
+  [
+    'a size given as a string',
+    { messageBytesMax: '1MB' },
+    /messageBytesMax must be an integer .*\(got '1MB'\)/,
+  ],
   ['a negative `mergeLoss`', { mergeLoss: -1 }, /mergeLoss must be an integer of at least 0 \(got -1\)/],
   ['votes that are not numbers', { votes: { 1: 'two' } }, /votes\[1\] must be an integer .*\(got 'two'\)/],
   ['votes that are not an object', { votes: 3 }, /votes must be an object .*\(got 3\)/],
 ]
 
-function errorOf(options: unknown): QuorateError {
+function captureConstructorError(options: unknown): QuorateError {
   try {
     new MemoryNetwork(options as MemoryNetworkOptions)
   } catch (error) {
@@ -462,9 +473,9 @@ function errorOf(options: unknown): QuorateError {
   throw new Error('MemoryNetwork accepts these options')
 }
 
-for (const [what, options, message] of refusals) {
-  test(`MemoryNetwork refuses ${what}`, () => {
-    const error = errorOf({ nodes: [1], ...options })
+for (const [description, options, message] of invalidOptions) {
+  test(`MemoryNetwork rejects ${description}`, () => {
+    const error = captureConstructorError({ nodes: [1], ...options })
 
     assert.instance(error, QuorateError)
     assert.is(error.code, 'BadOption')
@@ -473,7 +484,10 @@ for (const [what, options, message] of refusals) {
 }
 
 test('the error about missing options shows an example', () => {
-  assert.match(errorOf(undefined).message, /options are missing; give at least \{ nodes: \[1\] \}/)
+  assert.match(
+    captureConstructorError(undefined).message,
+    /options are missing; give at least \{ nodes: \[1\] \}/,
+  )
 })
 
 test('an option that is `undefined` gets its default', () => {

@@ -15,7 +15,7 @@ export interface Item {
 
 export const frozenItem: Item = Object.freeze({ n: 0 })
 
-/** The context that the command `keep` got last. */
+/** The context that was last passed to the `keep` command. */
 export let kept: Context | null = null
 
 interface LedgerState {
@@ -106,8 +106,8 @@ export const machine = defineMachine({
     },
   },
   onMembership(state, change, ctx) {
-    const names = (of: readonly { nodeid: number }[]) => of.map(({ nodeid }) => nodeid)
-    state.seen.push({ joined: names(change.joined), left: names(change.left), at: ctx.index })
+    const listNodeids = (members: readonly { nodeid: number }[]) => members.map(({ nodeid }) => nodeid)
+    state.seen.push({ joined: listNodeids(change.joined), left: listNodeids(change.left), at: ctx.index })
     if (change.members.length === 5) throw new Rejection('crowd', 'too many')
   },
 })

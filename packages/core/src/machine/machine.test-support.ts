@@ -1,4 +1,4 @@
-// Log entries for the tests of this folder.
+// Log entry builders and assertions for the tests in this directory.
 
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody, Participant, TickBody, ViewBody, VoterClock } from '../model/entry.ts'
@@ -13,7 +13,7 @@ export function incarnation(number: number): Incarnation {
   return number as Incarnation
 }
 
-/** Returns a process of node `nodeid`. Each `life` stands for another process of the node. */
+/** Returns a process of node `nodeid`. Each `life` is a different process on that node. */
 export function process(nodeid: number, life: number = nodeid, role: Role = 'voter'): Participant {
   return { nodeid, pid: 100 + life, incarnation: incarnation(life), role, storeId: life as StoreId }
 }
@@ -47,6 +47,7 @@ export function view({
   const voting = [...participants, ...bystanders]
     .filter(({ role }) => role === 'voter')
     .map(({ nodeid }) => nodeid)
+
   return {
     type: 'view',
     ballot: { number: 1, nodeid: 1, incarnation: incarnation(1) },
@@ -80,10 +81,7 @@ export interface CommandParts {
   readonly timeMs?: number
 }
 
-/**
- * By default, the commands have the numbers from 1 on, and come from process 1, whose session began with
- * entry 1.
- */
+/** By default, the commands are numbered from 1 and come from process 1, whose session started at entry 1. */
 export function commands(sent: readonly Submitted[], parts: CommandParts = {}): CommandsBody {
   const { origin = 1, session = 1, first = 1, lowest = 1, timeMs = 1000 } = parts
   return {

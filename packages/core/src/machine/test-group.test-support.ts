@@ -59,11 +59,9 @@ export class TestGroup<State = unknown> {
 
   #restoreCopy(): ReplicatedState<State> {
     const copy = new ReplicatedState(this.#machine)
-
     copy.restore(this.replicated.snapshot())
 
     is(copy.digest(), this.replicated.digest())
-
     return copy
   }
 }

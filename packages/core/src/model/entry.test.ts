@@ -6,8 +6,8 @@ import { type Chain, chainAfter, emptyChain } from './entry.ts'
 
 const test = suite('chain')
 const payload = (text: string): Uint8Array => new TextEncoder().encode(text)
-const chainOf = (...texts: readonly string[]): Chain =>
-  texts.reduce((chain, text) => chainAfter(chain, payload(text)), emptyChain)
+const buildChain = (...payloads: readonly string[]): Chain =>
+  payloads.reduce((chain, text) => chainAfter(chain, payload(text)), emptyChain)
 
 /** Computes `digestOf` in another way, with BigInt. */
 function lowest53Bits(bytes: Uint8Array): number {
@@ -15,7 +15,7 @@ function lowest53Bits(bytes: Uint8Array): number {
   return Number(BigInt.asUintN(53, first64))
 }
 
-function differentBits(a: number, b: number): number {
+function countDifferentBits(a: number, b: number): number {
   return (BigInt(a) ^ BigInt(b)).toString(2).replaceAll('0', '').length
 }
 
@@ -29,22 +29,22 @@ test('the digest is 53 bits of SHA-256', () => {
 
 test('digests and chains never change, because logs contain them', () => {
   assert.is(digestOf(new Uint8Array(0)), 4719389940915220)
-  assert.is(chainOf('a'), 8939676047442063)
-  assert.is(chainOf('a', 'b'), 4875641886762144)
-  assert.is(chainOf('a', 'b', 'c'), 4902334247009441)
+  assert.is(buildChain('a'), 8939676047442063)
+  assert.is(buildChain('a', 'b'), 4875641886762144)
+  assert.is(buildChain('a', 'b', 'c'), 4902334247009441)
 })
 
 test('logs with the same entries in another order have different chains', () => {
-  assert.is.not(chainOf('a', 'b'), chainOf('b', 'a'))
-  assert.is.not(chainOf('a', 'b', 'c', 'd'), chainOf('a', 'c', 'b', 'd'))
-  assert.is.not(chainOf('a', 'a'), chainOf('a'))
+  assert.is.not(buildChain('a', 'b'), buildChain('b', 'a'))
+  assert.is.not(buildChain('a', 'b', 'c', 'd'), buildChain('a', 'c', 'b', 'd'))
+  assert.is.not(buildChain('a', 'a'), buildChain('a'))
 })
 
 test('a chain has 53 bits, and depends on each bit of the previous chain', () => {
   for (let bit = 0; bit < 53; bit++) {
     const changed = chainAfter((2 ** bit) as Chain, payload('entry'))
     assert.ok(Number.isSafeInteger(changed) && changed >= 0)
-    assert.ok(differentBits(changed, chainAfter(emptyChain, payload('entry'))) > 8)
+    assert.ok(countDifferentBits(changed, chainAfter(emptyChain, payload('entry'))) > 8)
   }
 })
 

@@ -79,7 +79,7 @@ test('a ring that is reported again causes no view', () => {
   is(joined().ring(ring(1), [1, 2]), undefined)
 })
 
-test('a change of the group causes a view with the ring in force', () => {
+test('a membership change produces a view with the current ring', () => {
   equal(joined().group([member(1)], member(2)), {
     type: 'view',
     members: [member(1)],
@@ -158,7 +158,7 @@ test('a member whose node is about to join the ring is not a ghost', () => {
   equal(joined().nodes(members, member(3))?.members, members)
 })
 
-test('a quorum report on the ring in force is delivered once', () => {
+test('a quorum report for the current ring is delivered once', () => {
   const reports = joined()
 
   equal(reports.quorum(true, ring(1)), { type: 'quorum', ring: ring(1), quorate: true })
@@ -166,7 +166,7 @@ test('a quorum report on the ring in force is delivered once', () => {
   equal(reports.quorum(false, ring(1)), { type: 'quorum', ring: ring(1), quorate: false })
 })
 
-test('a quorum report on a later ring is delivered in the view of that ring', () => {
+test('a quorum report for a later ring is delivered in the view of that ring', () => {
   const reports = joined()
 
   is(reports.quorum(true, ring(2)), undefined)

@@ -8,10 +8,10 @@ import { bodies } from './samples.test-support.ts'
 const test = suite('encoded log entries')
 
 for (const [type, body] of Object.entries(bodies)) {
-  test(`a ${type} body is decoded to the body that was encoded`, () =>
+  test(`a ${type} body survives an encoding round trip`, () =>
     assert.equal(decodeBody(encodeBody(body)), body))
 
-  test(`a ${type} body that is truncated or followed by other bytes is refused`, () => {
+  test(`a ${type} body that is truncated or followed by other bytes is rejected`, () => {
     const bytes = encodeBody(body)
 
     for (let length = 0; length < bytes.length; length++) {
@@ -27,7 +27,6 @@ for (const [type, body] of Object.entries(bodies)) {
 
 test('the encoding of a body does not depend on what was encoded before', () => {
   const first = Object.values(bodies).map(encodeBody)
-
   const second = Object.values(bodies).reverse().map(encodeBody).reverse()
 
   assert.equal(second, first)
@@ -41,9 +40,8 @@ test('decoded commands refer to the received bytes, without a copy', () => {
   assert.ok(body?.type === 'commands' && body.commands.buffer === bytes.buffer)
 })
 
-test('a body with more commands than bytes is refused, and so is one without commands', () => {
+test('a body with more commands than bytes is rejected, and so is one without commands', () => {
   const body = bodies.commands as CommandsBody
-
   const { length } = body.commands
 
   assert.ok(decodeBody(encodeBody({ ...body, count: length })))
@@ -52,22 +50,23 @@ test('a body with more commands than bytes is refused, and so is one without com
   assert.is(decodeBody(encodeBody({ ...body, commands: new Uint8Array(0) })), undefined)
 })
 
-test('command numbers must be safe integers from 1 on', () => {
+test('command numbers must be positive safe integers', () => {
   const body = bodies.commands as CommandsBody
   for (const wrong of [0, -1, 2 ** 53, 0.5]) {
     assert.throws(() => encodeBody({ ...body, first: wrong }), /must be an integer/)
+
     const fields = [2, body.origin, body.session, wrong, body.count, body.lowest, body.timeMs]
     assert.is(decodeBody(pack(fields, body.commands)), undefined)
   }
 })
 
-test('a time after the year 2109 is refused', () => {
+test('a time after the year 2109 is rejected', () => {
   const latestMs = 2 ** 42
   assert.equal(decodeBody(pack([3, latestMs])), { type: 'tick', timeMs: latestMs })
   assert.is(decodeBody(pack([3, latestMs + 1])), undefined)
 })
 
-test('an unknown type is refused', () => {
+test('an unknown type is rejected', () => {
   for (const type of [0, 5, -1, 1.5, null]) assert.is(decodeBody(pack([type, 0])), undefined)
 })
 

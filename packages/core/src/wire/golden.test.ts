@@ -14,9 +14,8 @@ const test = suite('golden files')
 const folder = new URL('./golden/', import.meta.url)
 
 /** Reads a golden file. If it is missing, the error contains the line that belongs in it. */
-function golden(name: string, encoded: Uint8Array): Uint8Array {
+function readGolden(name: string, encoded: Uint8Array): Uint8Array {
   const file = new URL(`${name}.hex`, folder)
-
   const hex = Buffer.from(encoded).toString('hex')
 
   assert.ok(
@@ -30,8 +29,7 @@ function golden(name: string, encoded: Uint8Array): Uint8Array {
 for (const [name, message] of Object.entries(samples)) {
   test(`${name} is encoded as in its golden file`, () => {
     const encoded = encodeMessage(sender, message)
-
-    const bytes = golden(name, encoded)
+    const bytes = readGolden(name, encoded)
 
     assert.is(Buffer.from(encoded).toString('hex'), Buffer.from(bytes).toString('hex'))
     assert.equal(decodeMessage(bytes), { ok: true, ...sender, message })
@@ -41,8 +39,7 @@ for (const [name, message] of Object.entries(samples)) {
 for (const [type, body] of Object.entries(bodies)) {
   test(`a log entry of type ${type} is encoded as in its golden file`, () => {
     const encoded = encodeBody(body)
-
-    const bytes = golden(`body-${type}`, encoded)
+    const bytes = readGolden(`body-${type}`, encoded)
 
     assert.is(Buffer.from(encoded).toString('hex'), Buffer.from(bytes).toString('hex'))
     assert.equal(decodeBody(bytes), body)
@@ -51,7 +48,6 @@ for (const [type, body] of Object.entries(bodies)) {
 
 test('every golden file has a sample', () => {
   const expected = [...Object.keys(samples), ...Object.keys(bodies).map((type) => `body-${type}`)]
-
   const files = readdirSync(folder).filter((file) => file.endsWith('.hex'))
 
   assert.equal(files.sort(), expected.map((name) => `${name}.hex`).sort())

@@ -14,7 +14,7 @@ import { bodies, samples, sender } from './samples.test-support.ts'
 const test = suite('encoded messages')
 
 for (const [name, message] of Object.entries(samples)) {
-  test(`${name} is decoded to the message that was encoded`, () => {
+  test(`${name} survives an encoding round trip`, () => {
     const decoded = decodeMessage(encodeMessage(sender, message))
     assert.equal(decoded, { ok: true, ...sender, message })
   })
@@ -28,28 +28,27 @@ test('a sender without a group has group 0 in the header', () => {
 test('a message can start at any offset of its buffer', () => {
   for (const message of Object.values(samples)) {
     const bytes = encodeMessage(sender, message)
-    const within = new Uint8Array(bytes.length + 8)
+    const padded = new Uint8Array(bytes.length + 8)
+    padded.set(bytes, 5)
 
-    within.set(bytes, 5)
-
-    const decoded = decodeMessage(within.subarray(5, 5 + bytes.length))
+    const decoded = decodeMessage(padded.subarray(5, 5 + bytes.length))
     assert.equal(decoded, { ok: true, ...sender, message })
   }
 })
 
 test('payload, commands and snapshot chunks refer to the received bytes, without a copy', () => {
-  const inReceived = (bytes: Uint8Array, part: Uint8Array): boolean => part.buffer === bytes.buffer
+  const sharesBuffer = (bytes: Uint8Array, part: Uint8Array): boolean => part.buffer === bytes.buffer
   const proposed = encodeMessage(sender, samples['propose-commands'] as Propose)
 
   const propose = decodeMessage(proposed)
   assert.ok(propose.ok && propose.message.type === 'propose' && propose.message.body.type === 'commands')
-  assert.ok(inReceived(proposed, propose.message.payload))
-  assert.ok(inReceived(proposed, propose.message.body.commands))
+  assert.ok(sharesBuffer(proposed, propose.message.payload))
+  assert.ok(sharesBuffer(proposed, propose.message.body.commands))
 
   const offered = encodeMessage(sender, samples['snapshot'] as SnapshotMessage)
   const snapshot = decodeMessage(offered)
   assert.ok(snapshot.ok && snapshot.message.type === 'snapshot')
-  assert.ok(inReceived(offered, snapshot.message.bytes))
+  assert.ok(sharesBuffer(offered, snapshot.message.bytes))
 })
 
 test('encoding another message does not change bytes encoded before', () => {
@@ -71,95 +70,105 @@ test('encoding throws for a number that no peer would accept', () => {
   assert.throws(() => encodeMessage({ ...sender, group: 0.5 }, ack), /from 0 to/)
 })
 
-function encoded(name: string): Uint8Array {
+function encodeSample(name: string): Uint8Array {
   return encodeMessage(sender, samples[name] as Message)
 }
 
-function faultOf(bytes: Uint8Array): UnreadableReason | 'none' {
+function classifyFault(bytes: Uint8Array): UnreadableReason | 'none' {
   const decoded = decodeMessage(bytes)
   return decoded.ok ? 'none' : decoded.reason
 }
 
 /** The message `name`, with its fields changed by `change` and a correct checksum. */
-function altered(name: string, change: (fields: readonly unknown[]) => unknown): Uint8Array {
-  const bytes = encoded(name)
+function alterFields(name: string, change: (fields: readonly unknown[]) => unknown): Uint8Array {
+  const bytes = encodeSample(name)
   return withRest(bytes, pack(change(fieldsOf(bytes))))
 }
 
-function replaced(name: string, place: number, value: unknown): Uint8Array {
-  return altered(name, (fields) => fields.with(place, value))
+function replaceField(name: string, field: number, value: unknown): Uint8Array {
+  return alterFields(name, (fields) => fields.with(field, value))
 }
 
 test('bytes shorter than a header, or with other magic bytes, are foreign', () => {
-  const bytes = encoded('ack')
+  const bytes = encodeSample('ack')
 
   for (let length = 0; length < headerBytes; length++) {
-    assert.is(faultOf(bytes.subarray(0, length)), 'foreign')
+    assert.is(classifyFault(bytes.subarray(0, length)), 'foreign')
   }
-  for (let place = 0; place < 4; place++) {
-    assert.is(faultOf(repairChecksum(bytes.with(place, 0))), 'foreign')
+  for (let offset = 0; offset < 4; offset++) {
+    assert.is(classifyFault(repairChecksum(bytes.with(offset, 0))), 'foreign')
   }
 })
 
 test('every single flipped bit after the magic bytes is detected', () => {
-  const bytes = encoded('promise')
+  const bytes = encodeSample('promise')
   for (let bit = 4 * 8; bit < bytes.length * 8; bit++) {
-    const place = bit >>> 3
-    assert.is(faultOf(bytes.with(place, Number(bytes[place]) ^ (1 << (bit & 7)))), 'damaged')
+    const offset = bit >>> 3
+    assert.is(classifyFault(bytes.with(offset, Number(bytes[offset]) ^ (1 << (bit & 7)))), 'damaged')
   }
 })
 
 test('an unknown version and an unknown kind are reported as such, not as damage', () => {
-  assert.is(faultOf(repairChecksum(encoded('ack').with(8, 2))), 'version')
-  for (const kind of [0, 17, 255]) assert.is(faultOf(repairChecksum(encoded('ack').with(9, kind))), 'kind')
+  assert.is(classifyFault(repairChecksum(encodeSample('ack').with(8, 2))), 'version')
+  for (const kind of [0, 17, 255])
+    assert.is(classifyFault(repairChecksum(encodeSample('ack').with(9, kind))), 'kind')
 })
 
 test('a header without incarnation, or with numbers above 53 bits, is damaged', () => {
-  const withoutIncarnation = encoded('ack').fill(0, 18, 26)
-  assert.is(faultOf(repairChecksum(withoutIncarnation)), 'damaged')
-  for (const place of [10, 18]) assert.is(faultOf(repairChecksum(encoded('ack').with(place, 1))), 'damaged')
+  const withoutIncarnation = encodeSample('ack').fill(0, 18, 26)
+  assert.is(classifyFault(repairChecksum(withoutIncarnation)), 'damaged')
+  for (const offset of [10, 18])
+    assert.is(classifyFault(repairChecksum(encodeSample('ack').with(offset, 1))), 'damaged')
 })
 
 test('additional fields at the end of PREPARE, PROMISE and REFUSE are ignored', () => {
-  const later = [7, 'text', null, true, 1.5, 2n ** 63n, [[], [1, [2]]]]
+  const extraFields = [7, 'text', null, true, 1.5, 2n ** 63n, [[], [1, [2]]]]
   for (const name of ['prepare', 'promise', 'promise-blank', 'refuse', 'refuse-room']) {
-    const decoded = decodeMessage(altered(name, (fields) => [...fields, ...later]))
+    const decoded = decodeMessage(alterFields(name, (fields) => [...fields, ...extraFields]))
     assert.equal(decoded, { ok: true, ...sender, message: samples[name] })
   }
 })
 
 test('messages other than PREPARE, PROMISE and REFUSE are damaged if they have additional fields', () => {
-  const growing = /^(prepare|promise|refuse)/
-  for (const name of Object.keys(samples).filter((name) => !growing.test(name))) {
-    assert.is(faultOf(altered(name, (fields) => [...fields, null])), 'damaged', name)
+  const extensible = /^(prepare|promise|refuse)/
+  for (const name of Object.keys(samples).filter((name) => !extensible.test(name))) {
+    assert.is(classifyFault(alterFields(name, (fields) => [...fields, null])), 'damaged', name)
   }
 })
 
 test('a message that lacks a field, or has bytes after the fields, is damaged', () => {
   const withRawBytes = /^(propose|entries|snapshot)/
   for (const name of Object.keys(samples)) {
-    assert.is(faultOf(altered(name, (fields) => fields.slice(0, -1))), 'damaged', name)
+    assert.is(classifyFault(alterFields(name, (fields) => fields.slice(0, -1))), 'damaged', name)
 
     if (withRawBytes.test(name)) continue
-    const bytes = encoded(name)
-    assert.is(faultOf(withRest(bytes, Uint8Array.of(...bytes.subarray(headerBytes), 0))), 'damaged', name)
+    const bytes = encodeSample(name)
+    assert.is(
+      classifyFault(withRest(bytes, Uint8Array.of(...bytes.subarray(headerBytes), 0))),
+      'damaged',
+      name,
+    )
   }
 })
 
 test('a message with an invalid value in any field is damaged', () => {
   for (const [name, message] of Object.entries(samples)) {
     const count = Object.keys(fieldsOf(encodeMessage(sender, message))).length
-    for (let place = 0; place < count; place++) {
+    for (let field = 0; field < count; field++) {
       // Only `timeOfDayOffsetMs` can be negative.
-      const tooLow = message.type === 'promise' && place === count - 1 ? -(2 ** 43) : -1
+      const tooLow = message.type === 'promise' && field === count - 1 ? -(2 ** 43) : -1
       for (const wrong of [1.5, tooLow, Number.NaN, 2 ** 53, [[]]]) {
-        assert.is(faultOf(replaced(name, place, wrong)), 'damaged', `${name}, field ${place}: ${wrong}`)
+        assert.is(
+          classifyFault(replaceField(name, field, wrong)),
+          'damaged',
+          `${name}, field ${field}: ${wrong}`,
+        )
       }
     }
   }
 })
 
-const refused: readonly [what: string, name: string, place: number, value: unknown][] = [
+const invalidFields: readonly [description: string, name: string, field: number, value: unknown][] = [
   ['a node id beyond 32 bits', 'ack', 0, [1, 2 ** 32, 1]],
   ['a negative node id', 'ack', 0, [1, -1, 1]],
   ['an index above 2^52', 'ack', 1, 2 ** 52 + 1],
@@ -182,32 +191,31 @@ const refused: readonly [what: string, name: string, place: number, value: unkno
   ['an empty entry', 'entries-none', 3, [0]],
 ]
 
-for (const [what, name, place, value] of refused) {
-  test(`a message with ${what} is damaged`, () => {
-    assert.is(faultOf(replaced(name, place, value)), 'damaged')
+for (const [description, name, field, value] of invalidFields) {
+  test(`a message with ${description} is damaged`, () => {
+    assert.is(classifyFault(replaceField(name, field, value)), 'damaged')
   })
 }
 
 test('a CHUNK with bytes after its last entry is damaged', () => {
   for (const name of ['entries', 'entries-none']) {
-    const bytes = encoded(name)
+    const bytes = encodeSample(name)
     const rest = Uint8Array.of(...bytes.subarray(headerBytes), 0)
-    assert.is(faultOf(withRest(bytes, rest)), 'damaged', name)
+    assert.is(classifyFault(withRest(bytes, rest)), 'damaged', name)
   }
 })
 
 test('a PROPOSE that contains a VIEW entry is damaged', () => {
-  const tick = encoded('propose-tick')
-
+  const tick = encodeSample('propose-tick')
   const propose = (body: EntryBody): Uint8Array => withRest(tick, pack(fieldsOf(tick), encodeBody(body)))
 
-  assert.is(faultOf(propose(bodies.commands)), 'none')
-  assert.is(faultOf(propose(bodies.view)), 'damaged')
+  assert.is(classifyFault(propose(bodies.commands)), 'none')
+  assert.is(classifyFault(propose(bodies.view)), 'damaged')
 })
 
 test('-0 is decoded as 0, so that equal messages have equal bytes', () => {
   const float64 = (bits: string): Buffer => Buffer.from(`cb${bits}`, 'hex')
-  const bytes = Buffer.from(replaced('ack', 1, 1.5))
+  const bytes = Buffer.from(replaceField('ack', 1, 1.5))
 
   float64('8000000000000000').copy(bytes, bytes.indexOf(float64('3ff8000000000000')))
 
@@ -216,17 +224,18 @@ test('-0 is decoded as 0, so that equal messages have equal bytes', () => {
   assert.ok(Object.is(decoded.message.index, 0))
 })
 
-test('maps, binaries and extensions are refused, even where later versions may add fields', () => {
-  const prepare = encoded('prepare')
+test('maps, binaries and extensions are rejected, even where later versions may add fields', () => {
+  const prepare = encodeSample('prepare')
   const others = [{ a: 1 }, Uint8Array.of(1), new Date(0), new Map(), new Set([1]), /a/, new Error('e')]
   const packr = new Packr({ moreTypes: true })
+
   for (const other of others) {
     const rest = packr.pack([...fieldsOf(prepare), other])
-    assert.is(faultOf(withRest(prepare, rest)), 'damaged', String(other))
+    assert.is(classifyFault(withRest(prepare, rest)), 'damaged', String(other))
   }
 })
 
-// Random mutations: flipped bits, replaced bytes, missing ends and mixed messages, half of them with a
+// Random mutations: flipped bits, replaced bytes, truncated and spliced messages, half of them with a
 // correct checksum. Decoding them must never throw.
 
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 1_000_000 : 50_000
@@ -236,16 +245,15 @@ const originals = Object.values(samples).map((message) => encodeMessage(sender, 
 
 const choose = choiceFrom(0x9e3779b9)
 
-function mutated(): Uint8Array {
+function createMutation(): Uint8Array {
   const original = Uint8Array.from(oneOf(choose, originals))
   const bytes = oneOf(choose, byteMutations)(original, choose, originals)
   return bytes.length >= headerBytes && choose(2) === 0 ? repairChecksum(bytes) : bytes
 }
 
 /** Decodes `bytes`. If they are a message, checks that it survives encoding and decoding. */
-function checked(bytes: Uint8Array): UnreadableReason | 'message' {
+function checkRoundTrip(bytes: Uint8Array): UnreadableReason | 'message' {
   const decoded = decodeMessage(bytes)
-
   if (!decoded.ok) return decoded.reason
 
   const once = encodeMessage(decoded, decoded.message)
@@ -263,15 +271,16 @@ function memoryBytes(): number {
 }
 
 test('decoding mutated messages never throws, and takes a bounded amount of memory', () => {
-  const seen = { message: 0, foreign: 0, damaged: 0, version: 0, kind: 0 }
+  const counts = { message: 0, foreign: 0, damaged: 0, version: 0, kind: 0 }
   const before = memoryBytes()
 
   for (let run = 0; run < runs; run++) {
-    seen[checked(mutated())] += 1
+    counts[checkRoundTrip(createMutation())] += 1
     if (run % 10_000 === 0) assert.ok(memoryBytes() - before < memoryBytesMax)
   }
 
-  for (const [outcome, count] of Object.entries(seen)) assert.ok(count > runs / 1000, `${outcome}: ${count}`)
+  for (const [outcome, count] of Object.entries(counts))
+    assert.ok(count > runs / 1000, `${outcome}: ${count}`)
 })
 
 test.run()

@@ -4,8 +4,8 @@ import { pack, unpack } from './msgpack.ts'
 
 const test = suite('MessagePack fields')
 
-/** The beginning of an array of `length` elements, followed by `rest`. */
-function arrayOf(length: number, ...rest: readonly number[]): Uint8Array {
+/** The header of an array of `length` elements, followed by `rest`. */
+function encodeArray(length: number, ...rest: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(5 + rest.length)
   bytes[0] = 0xdd
   new DataView(bytes.buffer).setUint32(1, length)
@@ -47,35 +47,35 @@ test('unpack returns the fields, and the raw bytes without copying them', () => 
   assert.is(unpacked?.raw.buffer, bytes.buffer)
 })
 
-test('truncated fields are refused', () => {
+test('truncated fields are rejected', () => {
   const bytes = pack([1, 300, 70_000, 2 ** 40, 5n, [true, null, -200], new Array(20).fill(1)])
   for (let length = 0; length < bytes.length; length++) {
     assert.is(unpack(bytes.subarray(0, length)), undefined)
   }
 })
 
-test('arrays nested deeper than 8 levels are refused', () => {
+test('arrays nested deeper than 8 levels are rejected', () => {
   assert.ok(unpack(nested(8)))
   assert.is(unpack(nested(9)), undefined)
   assert.is(unpack(nested(1_000_000)), undefined)
 })
 
-test('an array whose length exceeds the remaining bytes is refused before memory is allocated for it', () => {
-  assert.is(unpack(arrayOf(2 ** 32 - 1)), undefined)
-  assert.is(unpack(arrayOf(4, 0, 0, 0)), undefined)
+test('an array whose length exceeds the remaining bytes is rejected before memory is allocated for it', () => {
+  assert.is(unpack(encodeArray(2 ** 32 - 1)), undefined)
+  assert.is(unpack(encodeArray(4, 0, 0, 0)), undefined)
   assert.is(unpack(Uint8Array.of(0xdc, 0xff)), undefined)
-  assert.equal(unpack(arrayOf(3, 0, 0, 0))?.fields, [0, 0, 0])
+  assert.equal(unpack(encodeArray(3, 0, 0, 0))?.fields, [0, 0, 0])
 })
 
-test('MessagePack types other than nil, booleans, integers, 64-bit floats, strings and arrays are refused', () => {
+test('MessagePack types other than nil, booleans, integers, 64-bit floats, strings and arrays are rejected', () => {
   const accepted = new Set([
     0xc0, 0xc2, 0xc3, 0xcb, 0xcc, 0xcd, 0xce, 0xcf, 0xd0, 0xd1, 0xd2, 0xd3, 0xd9, 0xda, 0xdb, 0xdc, 0xdd,
   ])
+
   for (let token = 0; token < 256; token++) {
     const isAccepted =
       token <= 0x7f || token >= 0xe0 || (token >= 0x90 && token <= 0xbf) || accepted.has(token)
     const bytes = new Uint8Array(64)
-
     bytes[0] = token
 
     assert.is(unpack(bytes) !== undefined, isAccepted, `token ${token.toString(16)}`)
@@ -85,8 +85,8 @@ test('MessagePack types other than nil, booleans, integers, 64-bit floats, strin
 test('a million empty arrays take at most 64 times their packed size in memory', () => {
   const length = 1_000_000
   const bytes = new Uint8Array(5 + length).fill(0x90)
+  bytes.set(encodeArray(length))
 
-  bytes.set(arrayOf(length))
   const before = process.memoryUsage()
   assert.ok(unpack(bytes))
 

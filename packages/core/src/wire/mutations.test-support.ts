@@ -25,37 +25,37 @@ export function oneOf<T>(choose: Choose, values: readonly T[]): T {
 }
 
 /** Changes to bytes. The result is rarely a valid message, even with a correct checksum. */
-export const byteMutations: readonly Mutation[] = [flipBits, replaceBytes, cut, exchange, lengthen]
+export const byteMutations: readonly Mutation[] = [flipBits, replaceBytes, truncate, splice, insertToken]
 
 function flipBits(bytes: Uint8Array, choose: Choose): Uint8Array {
   for (let count = 1 + choose(4); count > 0; count--) {
-    const place = choose(bytes.length)
-    bytes[place] = Number(bytes[place]) ^ (1 << choose(8))
+    const offset = choose(bytes.length)
+    bytes[offset] = Number(bytes[offset]) ^ (1 << choose(8))
   }
   return bytes
 }
 
 function replaceBytes(bytes: Uint8Array, choose: Choose): Uint8Array {
-  const place = headerBytes + choose(bytes.length - headerBytes)
-  return bytes.fill(oneOf(choose, tokens), place, place + 1 + choose(6))
+  const offset = headerBytes + choose(bytes.length - headerBytes)
+  return bytes.fill(oneOf(choose, tokens), offset, offset + 1 + choose(6))
 }
 
-function cut(bytes: Uint8Array, choose: Choose): Uint8Array {
+function truncate(bytes: Uint8Array, choose: Choose): Uint8Array {
   return bytes.subarray(0, choose(bytes.length))
 }
 
-/** Joins the beginning of one message and the end of another. */
-function exchange(bytes: Uint8Array, choose: Choose, originals: readonly Uint8Array[]): Uint8Array {
+/** Joins the start of one message to the end of another. */
+function splice(bytes: Uint8Array, choose: Choose, originals: readonly Uint8Array[]): Uint8Array {
   const other = oneOf(choose, originals)
   return Buffer.concat([bytes.subarray(0, choose(bytes.length)), other.subarray(choose(other.length))])
 }
 
-function lengthen(bytes: Uint8Array, choose: Choose): Uint8Array {
-  const place = headerBytes + choose(bytes.length - headerBytes)
+function insertToken(bytes: Uint8Array, choose: Choose): Uint8Array {
+  const offset = headerBytes + choose(bytes.length - headerBytes)
   return Buffer.concat([
-    bytes.subarray(0, place),
+    bytes.subarray(0, offset),
     Uint8Array.of(oneOf(choose, tokens)),
-    bytes.subarray(place),
+    bytes.subarray(offset),
   ])
 }
 
@@ -63,17 +63,19 @@ function lengthen(bytes: Uint8Array, choose: Choose): Uint8Array {
 export function inTheNameOf(bytes: Uint8Array, sender: Process): Uint8Array {
   const header = readHeader(bytes)
   if (typeof header === 'string') return bytes
-  const renamed = (value: unknown): unknown => {
+
+  const replaceSender = (value: unknown): unknown => {
     if (value === header.incarnation) return sender.incarnation
     if (!Array.isArray(value)) return value
     const isBallot = value.length === 3 && value[2] === header.incarnation
-    return isBallot ? [value[0], sender.nodeid, sender.incarnation] : value.map(renamed)
+    return isBallot ? [value[0], sender.nodeid, sender.incarnation] : value.map(replaceSender)
   }
 
   const raw = unpack(bytes, headerBytes)?.raw ?? new Uint8Array(0)
   const entry = unpack(raw)
-  const payload = Array.isArray(entry?.fields) ? pack(renamed(entry.fields), entry.raw) : raw
-  const copy = withRest(bytes, pack(renamed(fieldsOf(bytes)), payload))
+  const payload = Array.isArray(entry?.fields) ? pack(replaceSender(entry.fields), entry.raw) : raw
+
+  const copy = withRest(bytes, pack(replaceSender(fieldsOf(bytes)), payload))
   writeHeader(copy, { incarnation: sender.incarnation, group: header.group }, header.kind)
   return copy
 }
@@ -83,16 +85,16 @@ export function changeField(bytes: Uint8Array, choose: Choose): Uint8Array {
   const raw = unpack(bytes, headerBytes)?.raw ?? new Uint8Array(0)
   const entry = unpack(raw)
   if (Array.isArray(entry?.fields) && choose(2) === 0) {
-    return withRest(bytes, pack(fieldsOf(bytes), pack(changed(entry.fields, choose), entry.raw)))
+    return withRest(bytes, pack(fieldsOf(bytes), pack(mutateValue(entry.fields, choose), entry.raw)))
   }
 
-  return withRest(bytes, pack(changed(fieldsOf(bytes), choose), raw))
+  return withRest(bytes, pack(mutateValue(fieldsOf(bytes), choose), raw))
 }
 
-function changed(value: unknown, choose: Choose): unknown {
+function mutateValue(value: unknown, choose: Choose): unknown {
   if (Array.isArray(value) && value.length > 0) {
-    const place = choose(value.length)
-    return value.with(place, changed(value[place], choose))
+    const index = choose(value.length)
+    return value.with(index, mutateValue(value[index], choose))
   }
 
   if (typeof value === 'boolean') return !value

@@ -6,12 +6,13 @@ import { decodeRecord, encodeRecord } from './record-bytes.ts'
 const test = suite('encoded records')
 
 for (const record of [emptyRecord, numberedRecord(0), numberedRecord(2 ** 40)]) {
-  test(`a record with commit ${record.commit} is decoded to the record that was encoded`, () =>
+  test(`a record with commit ${record.commit} survives an encoding round trip`, () =>
     assert.equal(decodeRecord(encodeRecord(record)), record))
 }
 
-test('a record that is truncated or followed by other bytes is refused', () => {
+test('a record that is truncated or followed by other bytes is rejected', () => {
   const bytes = encodeRecord(numberedRecord(1))
+
   for (let length = 0; length < bytes.length; length++) {
     assert.is(decodeRecord(bytes.subarray(0, length)), undefined)
   }

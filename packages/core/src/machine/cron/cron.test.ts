@@ -1,4 +1,4 @@
-// Timers at a time of day, once or by a cron expression.
+// Timers that fire at a time of day, either once or on a cron schedule.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -75,6 +75,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
     for (;;) {
       const { nextTimerMs } = this.replicated
       if (nextTimerMs === null || nextTimerMs > untilMs) break
+
       this.#nowMs = Math.max(this.#nowMs, nextTimerMs)
       this.apply(tick(this.#nowMs))
       this.#search()
@@ -91,6 +92,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   #search(): void {
     const timers = this.replicated.cronSearches(10)
     if (timers.length === 0) return
+
     this.searches += 1
     this.submit('$cron', timers.map(searchCron))
   }
@@ -142,7 +144,7 @@ test('cron times follow the daylight saving time of their time zone', () => {
   assert.equal(other.runs, ['03-29T01:00', '03-30T00:30'])
 })
 
-test('a cron timer fires once for a time that comes twice in autumn', () => {
+test('a cron timer fires once for a local time that occurs twice in autumn', () => {
   const group = new Group()
 
   group.pass(210 * dayMs)
@@ -194,7 +196,7 @@ test("with the policy 'skip', a single run still happens if it is less than a mi
   assert.equal(group.runs, ['03-28T12:01', '03-28T12:02'])
 })
 
-test("with the policy 'skip', a timer that fires every second has no run for an outage", () => {
+test("with the policy 'skip', a timer that fires every second skips all runs missed during an outage", () => {
   for (const outageMs of [2_500, 30_000, 125_000]) {
     const group = new Group()
 
@@ -217,7 +219,7 @@ test('with `after` in the past, a timer makes up for the times since then', () =
   assert.equal(group.runs, ['03-28T10:00', '03-28T11:00', '03-28T12:00', '03-28T13:00'])
 })
 
-test('with `after` before 1970, a timer fires at once, and then at each time', () => {
+test('with `after` before 1970, a timer fires immediately and then follows its schedule', () => {
   const group = new Group()
 
   group.submit('every', { cron: '0 * * * *', after: new Date('0001-01-01') })
@@ -337,7 +339,7 @@ test('a cron timer for the 31st or February 29th fires only in months and years 
   assert.equal(group.runs.slice(3), ['02-29T00:00'])
 })
 
-test('a timer without a time is refused, and does not fire at once', () => {
+test('a timer without a time is rejected instead of firing immediately', () => {
   const group = new Group()
 
   group.submit('at', null)
@@ -348,11 +350,12 @@ test('a timer without a time is refused, and does not fire at once', () => {
   assert.equal(group.runs, [])
 })
 
-test('`30 2,14 * * *` is due twice a day, even when daylight saving time begins or ends', () => {
+test('`30 2,14 * * *` is due twice a day, even when daylight saving time starts or ends', () => {
   const timesFrom = (day: string) =>
     nextCronTimes('30 2,14 * * *', { timeZone: 'Europe/Berlin', after: Date.parse(day), max: 3 }).map(
       (timeMs) => new Date(timeMs).toISOString().slice(5, 16),
     )
+
   assert.equal(timesFrom('2026-03-29'), ['03-29T01:00', '03-29T12:30', '03-30T00:30'])
   assert.equal(timesFrom('2026-10-25'), ['10-25T00:30', '10-25T13:30', '10-26T01:30'])
 })
@@ -373,18 +376,20 @@ test('nextCronTimes returns the times at which a timer fires', () => {
   assert.throws(() => nextCronTimes('61 * * * *'), /'61 \* \* \* \*' is not valid/)
 })
 
-test('an expression with a wildcard is refused quickly if daylight saving time skips all of its times', () => {
-  // If each search took seconds, this test would exceed the time limit of its file.
+test('an expression with a wildcard is rejected quickly if daylight saving time skips all of its times', () => {
+  // If each search took seconds, this test would exceed the file's timeout.
   for (let minute = 2; minute < 59; minute++) {
     assert.not(isCron(`*/${minute} 2 * 3 7L`, 'Europe/Berlin'), `${minute}`)
   }
+
   assert.ok(isCron('* 2 29 3 *', 'Europe/Berlin'))
   assert.ok(isCron('@daily', 'Europe/Berlin'))
 })
 
-test('isCron tells which expressions can be used', () => {
+test('isCron accepts only valid expressions and time zones', () => {
   assert.ok(isCron('0 2 * * MON-FRI', 'Europe/Berlin'))
   assert.ok(isCron('*/10 * * * * *'))
+
   for (const [expression, timeZone] of [
     ['0 2 * *'],
     ['61 * * * *'],
@@ -406,6 +411,7 @@ test('cronProblem says why an expression cannot be used', () => {
   ] as const) {
     assert.match(cronProblem(expression) ?? '', problem)
   }
+
   assert.match(cronProblem('0 0 2 * * *', 'Europe/Berlin') ?? '', /must have 5 fields.*got 6/)
   assert.match(cronProblem('0 2 * * *', 'Berlin') ?? '', /^The time zone .*'Berlin'/)
   assert.is(cronProblem('0 0 2 * * *'), undefined)

@@ -3,13 +3,15 @@ import * as assert from 'uvu/assert'
 import { nextCronTimes } from './cron.ts'
 import { cronProblem } from './expression.ts'
 
-/** Returns the expressions that the refusal of an expression proposes. */
-const proposals = (expression: string, timeZone?: string): string[] =>
+/** Returns the alternatives that the error message suggests for a rejected expression. */
+const findSuggestions = (expression: string, timeZone?: string): string[] =>
   [...(cronProblem(expression, timeZone) ?? '').matchAll(/(?:[Ww]rite|or) '([^']+)'/g)].map(
-    ([, each]) => `${each}`,
+    ([, suggestion]) => `${suggestion}`,
   )
 
-const dialects: Readonly<Record<string, readonly (readonly [given: string, ...meant: string[]])[]>> = {
+const dialects: Readonly<
+  Record<string, readonly (readonly [expression: string, ...suggestions: string[]])[]>
+> = {
   AWS: [
     ['0 2 * * ? *', '0 2 * * *'],
     ['cron(0 2 * * ? *)', '0 2 * * *'],
@@ -54,33 +56,33 @@ const dialects: Readonly<Record<string, readonly (readonly [given: string, ...me
 }
 
 for (const [dialect, cases] of Object.entries(dialects)) {
-  test(`a schedule of ${dialect} is refused with the expressions that were probably meant`, () => {
-    for (const [given, ...meant] of cases) {
-      assert.throws(() => nextCronTimes(given), given)
-      assert.equal(proposals(given), meant, given)
-      for (const each of meant) assert.is(cronProblem(each), undefined)
+  test(`a schedule written for ${dialect} is rejected, and the error suggests equivalents`, () => {
+    for (const [expression, ...suggestions] of cases) {
+      assert.throws(() => nextCronTimes(expression), expression)
+      assert.equal(findSuggestions(expression), suggestions, expression)
+      for (const suggestion of suggestions) assert.is(cronProblem(suggestion), undefined)
     }
   })
 }
 
-test('intervals, dates and a stray `?` are refused', () => {
-  for (const [given, problem] of [
+test('intervals, dates and a stray `?` are rejected', () => {
+  for (const [expression, problem] of [
     ['rate(5 minutes)', /is an interval/],
     ['@every 5m', /is an interval/],
     ['2099-01-01T02:00:00Z', /time of day with colons/],
     ['? 2 * * *', /'\?' in a field other than day and weekday/],
   ] as const) {
-    assert.match(cronProblem(given) ?? '', problem)
+    assert.match(cronProblem(expression) ?? '', problem)
   }
 })
 
-test('outside of UTC, an expression with seconds is refused with its five fields', () => {
-  assert.equal(proposals('0 0 2 * * ?', 'Europe/Berlin'), ['0 2 * * *'])
+test('outside UTC, an expression with seconds is rejected, and the error suggests its five-field form', () => {
+  assert.equal(findSuggestions('0 0 2 * * ?', 'Europe/Berlin'), ['0 2 * * *'])
 })
 
-test('expressions that all dialects read alike are accepted', () => {
+test('expressions that mean the same in every dialect are accepted', () => {
   const after = Date.UTC(2027, 0, 1)
-  for (const [given, same] of [
+  for (const [expression, equivalent] of [
     ['0 0 2 * * ?', '0 2 * * *'],
     ['0 0 2 * * *', '0 2 * * *'],
     ['0 0 2 ? * MON *', '0 2 * * 1'],
@@ -91,7 +93,11 @@ test('expressions that all dialects read alike are accepted', () => {
     ['0 30 * * * *', '30 * * * *'],
     ['0 2 * * THU', '0 2 * * 4'],
   ] as const) {
-    assert.equal(nextCronTimes(given, { after, max: 3 }), nextCronTimes(same, { after, max: 3 }), given)
+    assert.equal(
+      nextCronTimes(expression, { after, max: 3 }),
+      nextCronTimes(equivalent, { after, max: 3 }),
+      expression,
+    )
   }
 })
 

@@ -21,35 +21,37 @@ function checkEncoding(value: unknown, nextBytes: () => number): void {
   assert.ok(Buffer.from(encode(value)).equals(bytes), inspect(value, { depth: 3 }))
 }
 
-test('the chunks of a value are the bytes that encode returns, in the requested lengths', () => {
+test('chunks have the requested length, and concatenate to the output of encode', () => {
   for (const value of [...values, values, nested(500)]) {
     for (const size of sizes) checkEncoding(value, () => size)
   }
 })
 
-test('the chunks of random values, in random lengths, are the bytes that encode returns', () => {
+test('random values encoded in chunks of random lengths match the output of encode', () => {
   const choose = choiceFrom(1)
   for (let run = 0; run < 1000; run++) {
-    const longest = [1, 20, 3000][run % 3] as number
-    checkEncoding(randomValue(choose, 5), () => 1 + choose(longest))
+    const lengthMax = [1, 20, 3000][run % 3] as number
+    checkEncoding(randomValue(choose, 5), () => 1 + choose(lengthMax))
   }
 })
 
 test('a value that fills its chunk exactly has no empty chunk after it', () => {
   const value = [1, [2], new Set([3])]
-
   const { length } = encode(value)
 
   assert.equal(new ChunkEncoder(value).next(length), { bytes: encode(value), isLast: true })
   assert.is(new ChunkEncoder(value).next(length - 1).isLast, false)
 })
 
-test('ChunkEncoder throws the same errors as encode, also in later calls, but allows deeper nesting', () => {
+test('ChunkEncoder throws the same errors as encode, repeats them on later calls, and allows deeper nesting', () => {
   for (const [value] of [...refused, [nested(1001)] as const]) {
     for (const outer of [value, { outer: [1, { 'a key': 'text' }, new Map([[1, value]])] }]) {
       const { code, message } = errorOf(() => encode(outer))
-      const encoder = errorOf(() => nextAfterError(outer))
-      assert.equal([encoder.code, encoder.message.replace('1000 levels', '500 levels')], [code, message])
+      const chunkError = errorOf(() => nextAfterError(outer))
+      assert.equal(
+        [chunkError.code, chunkError.message.replace('1000 levels', '500 levels')],
+        [code, message],
+      )
     }
   }
 })
@@ -73,17 +75,19 @@ test('encoding another value between two chunks does not change them', () => {
 })
 
 test('a chunk reads only as much of the value as it needs', () => {
-  let read = 0
-  const item = { enumerable: true, get: () => `item ${++read}` }
+  let readCount = 0
+  const item = { enumerable: true, get: () => `item ${++readCount}` }
   const encoder = new ChunkEncoder(Object.defineProperties(new Array(10_000), Object.fromEntries(indices())))
-  assert.is(read, 0)
+  assert.is(readCount, 0)
+
   encoder.next(1000)
-  assert.ok(read > 90 && read < 130, String(read))
+  assert.ok(readCount > 90 && readCount < 130, String(readCount))
+
   encoder.next(1)
-  assert.ok(read < 130, String(read))
+  assert.ok(readCount < 130, String(readCount))
 
   function* indices(): Iterable<[string, typeof item]> {
-    for (let at = 0; at < 10_000; at++) yield [String(at), item]
+    for (let index = 0; index < 10_000; index++) yield [String(index), item]
   }
 })
 
@@ -95,7 +99,7 @@ test('a string longer than a chunk is encoded once and then cut', () => {
   assert.is(new Set(chunks.map(({ buffer }) => buffer)).size, 1)
 })
 
-test('a chunk length that is not a positive integer is refused', () => {
+test('a chunk length that is not a positive integer is rejected', () => {
   for (const bytes of [0, -1, 1.5, Number.NaN]) {
     assert.throws(() => new ChunkEncoder('text').next(bytes), /at least 1/)
   }
@@ -107,9 +111,9 @@ enableMapSet()
 function decodeInChunks(bytes: Uint8Array, nextBytes: () => number): unknown {
   const decoder = new ChunkDecoder()
 
-  for (let at = 0; at < bytes.length; ) {
-    const chunk = bytes.slice(at, at + nextBytes())
-    at += chunk.length
+  for (let offset = 0; offset < bytes.length; ) {
+    const chunk = bytes.slice(offset, offset + nextBytes())
+    offset += chunk.length
     decoder.add(chunk)
     chunk.fill(0xff)
   }
@@ -120,7 +124,6 @@ function decodeInChunks(bytes: Uint8Array, nextBytes: () => number): unknown {
 /** Checks that chunks decode to the value that `decode` returns. */
 function checkDecoding(value: unknown, nextBytes: () => number): void {
   const bytes = encode(value)
-
   const decoded = decodeInChunks(bytes, nextBytes)
 
   assert.ok(isDeepStrictEqual(decoded, decode(bytes)), inspect(value, { depth: 3 }))
@@ -128,10 +131,10 @@ function checkDecoding(value: unknown, nextBytes: () => number): void {
 }
 
 /** Returns the result of decoding as text: an error message, or the value's bytes. */
-function outcomeOf(decoded: () => unknown): string {
+function describeDecoding(runDecoder: () => unknown): string {
   let value: unknown
   try {
-    value = decoded()
+    value = runDecoder()
   } catch (error) {
     const { code, message } = error as QuorateError
     assert.is(code, 'Malformed', String(error))
@@ -142,12 +145,12 @@ function outcomeOf(decoded: () => unknown): string {
 }
 
 /** Returns for each object in a value whether it is frozen, from the outside in. */
-function frozenness(value: unknown): readonly boolean[] {
+function listFrozenFlags(value: unknown): readonly boolean[] {
   if (typeof value !== 'object' || value === null) return []
-  return [Object.isFrozen(value), ...partsOf(value).flatMap(frozenness)]
+  return [Object.isFrozen(value), ...listChildren(value).flatMap(listFrozenFlags)]
 }
 
-function partsOf(value: object): readonly unknown[] {
+function listChildren(value: object): readonly unknown[] {
   if (value instanceof Map) return [...value].flat()
   return value instanceof Set ? [...value] : Object.values(value)
 }
@@ -158,11 +161,11 @@ test('chunks of any length decode to the value that decode returns', () => {
   }
 })
 
-test('random values decode from chunks of random lengths, also empty ones', () => {
+test('random values decode from chunks of random lengths, including empty ones', () => {
   const choose = choiceFrom(1)
   for (let run = 0; run < 200; run++) {
-    const longest = [3, 20, 3000][run % 3] as number
-    checkDecoding(randomValue(choose, 5), () => choose(longest))
+    const lengthMax = [3, 20, 3000][run % 3] as number
+    checkDecoding(randomValue(choose, 5), () => choose(lengthMax))
   }
 })
 
@@ -172,16 +175,16 @@ test('ChunkDecoder and decode return the same value or error for damaged bytes',
 
   for (let run = 0; run < (process.env['QUORATE_TEST_ALL'] === '1' ? 100_000 : 1000); run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
-
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
     const damaged = bytes.subarray(0, bytes.length - choose(2))
-    const longest = 1 + choose(40)
-    const expected = outcomeOf(() => decode(damaged))
 
-    // `decode` refuses tables, which occur only in snapshots. `ChunkDecoder` reads them.
+    const lengthMax = 1 + choose(40)
+    const expected = describeDecoding(() => decode(damaged))
+
+    // `decode` rejects tables, which occur only in snapshots. `ChunkDecoder` reads them.
     if (expected.endsWith(`no value starts with ${tag.table}`)) continue
 
-    const outcome = outcomeOf(() => decodeInChunks(damaged, () => longest))
+    const outcome = describeDecoding(() => decodeInChunks(damaged, () => lengthMax))
     // Until the bytes end, a chunk decoder cannot know that a count is too high.
     if (expected.endsWith('a count is too high')) assert.match(outcome, /^These bytes are not/)
     else assert.is(outcome, expected)
@@ -200,7 +203,7 @@ test('ChunkDecoder.finish throws as long as bytes are missing', () => {
   assert.ok(isDeepStrictEqual(decoder.finish(), short))
 })
 
-test('bytes after the value are refused, in the last chunk and in a later one', () => {
+test('trailing bytes are rejected, whether in the last chunk or in a later one', () => {
   assert.match(errorOf(() => new ChunkDecoder().add(Uint8Array.of(1, 2, 3))).message, /2 bytes are left over/)
 
   const decoder = new ChunkDecoder()
@@ -225,7 +228,7 @@ test('after damaged bytes, every call throws the same error', () => {
   )
 })
 
-test('a damaged count or length takes no memory for bytes that have not arrived', () => {
+test('a damaged count or length allocates no memory for bytes that have not arrived', () => {
   for (const kind of [0x86, 0x87, 0x89, 0x8b, 0x8c, 0x8d, 0x8e]) {
     const decoder = new ChunkDecoder()
     const before = process.memoryUsage()
@@ -238,7 +241,7 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
       decoder.add(Uint8Array.from(chunk))
     }
 
-    // Strings and bytes also receive some zeros. Containers do not, because an object would refuse zeros as
+    // Strings and bytes also receive some zeros. Containers do not, because an object would reject zeros as
     // keys.
     if (kind < 0x8b) decoder.add(new Uint8Array(1000))
 
@@ -249,18 +252,18 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
 })
 
 unlessSample(test)('a string in many small chunks is not copied for each chunk', () => {
-  // A copy for each of the 800,000 chunks would take longer than the time limit of a test file.
+  // A copy for each of the 800,000 chunks would exceed the test file's timeout.
   const text = 'x'.repeat(32 << 20)
   assert.ok(decodeInChunks(encode(text), () => 40) === text)
 })
 
 unlessSample(test)('the decoder freezes the same objects as immer', () => {
   const choose = choiceFrom(3)
-  const tries = [...values, values, ...Array.from({ length: 500 }, () => randomValue(choose, 5))]
+  const samples = [...values, values, ...Array.from({ length: 500 }, () => randomValue(choose, 5))]
 
-  for (const bytes of tries.map(encode)) {
+  for (const bytes of samples.map(encode)) {
     const frozen = decodeInChunks(bytes, () => 1 + choose(50))
-    assert.equal(frozenness(frozen), frozenness(freeze(decode(bytes), true)))
+    assert.equal(listFrozenFlags(frozen), listFrozenFlags(freeze(decode(bytes), true)))
     assert.ok(Buffer.from(encode(frozen)).equals(bytes))
   }
 })
@@ -268,6 +271,7 @@ unlessSample(test)('the decoder freezes the same objects as immer', () => {
 test('a frozen value cannot be changed, but its drafts can', () => {
   const original = { list: [{ n: 1 }], map: new Map([['a', { n: 1 }]]), set: new Set([{ n: 1 }]) }
   const frozen = decodeInChunks(encode(original), () => 9) as typeof original
+
   for (const change of [changeObject, changeMap, changeSet]) {
     assert.throws(() => change(frozen))
 

@@ -60,6 +60,7 @@ test('the error names the part of a value that cannot be encoded', () => {
     assert.is(error.code, 'Unserializable')
     assert.match(error.message, message)
   }
+
   assert.equal(decode(encode('still works')), 'still works')
 })
 
@@ -79,38 +80,39 @@ test('damaged bytes cause the error Malformed or decode to another value', () =>
   }
 })
 
-test('a damaged count does not fill the memory', () => {
+test('a damaged count does not exhaust memory', () => {
   const error = errorOf(() => decode(new Uint8Array([0x8b, 0xff, 0xff, 0xff, 0x7f])))
   assert.match(error.message, /a count is too high/)
 })
 
-test('nested bigints are refused without exhausting the stack', () => {
+test('nested bigints are rejected without exhausting the stack', () => {
   const error = errorOf(() => decode(new Uint8Array(100_000).fill(0x88)))
   assert.match(error.message, /a bigint has no digits/)
 })
 
-test('bytes after the value are refused', () => {
+test('trailing bytes are rejected', () => {
   assert.match(errorOf(() => decode(new Uint8Array([1, 2]))).message, /1 bytes are left over/)
 })
 
 const choose = choiceFrom(7)
-const random = Array.from({ length: 1000 }, () => randomValue(choose, 5))
+const randomValues = Array.from({ length: 1000 }, () => randomValue(choose, 5))
 
 /** `findValueEnd` cannot find the end of a bigint, so its tests leave out values that contain one. */
 const hasBigint = (value: unknown): boolean =>
   /\d+n/.test(inspect(value, { depth: null, maxStringLength: 0 }))
-const known = [...values, ...random, nested(500)].filter((value) => !hasBigint(value))
+const withoutBigints = [...values, ...randomValues, nested(500)].filter((value) => !hasBigint(value))
 
 test('findValueEnd returns the end of a value among other bytes', () => {
-  assert.ok(known.length > 500, String(known.length))
-  for (const value of known) {
+  assert.ok(withoutBigints.length > 500, String(withoutBigints.length))
+
+  for (const value of withoutBigints) {
     const bytes = Buffer.concat([Buffer.alloc(3, 0x8b), encode(value), Buffer.alloc(9, 1)])
     assert.is(findValueEnd(bytes, 3, bytes.length, 0), bytes.length - 9, inspect(value))
   }
 })
 
 test('findValueEnd returns unknownEnd if bytes are missing', () => {
-  for (const value of [...short, ...random.slice(0, 100)]) {
+  for (const value of [...short, ...randomValues.slice(0, 100)]) {
     const bytes = encode(value)
     const step = Math.max(1, Math.floor(bytes.length / 200))
     for (let end = 0; end < bytes.length; end += step) {
@@ -127,6 +129,7 @@ test('if findValueEnd finds the end of a value, decode accepts the value, even i
   for (let run = 0; run < 100_000; run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
+
     const end = findValueEnd(bytes, 0, bytes.length, 0)
     if (end === unknownEnd) unknown += 1
     else decode(bytes.subarray(0, end))
@@ -136,8 +139,8 @@ test('if findValueEnd finds the end of a value, decode accepts the value, even i
   assert.ok(ends > 10_000 && unknown > 10_000, `${ends} ends, ${unknown} unknown`)
 })
 
-test('findValueEnd returns unknownEnd for what the decoder rejects', () => {
-  const refused = [
+test('findValueEnd returns unknownEnd for bytes that the decoder rejects', () => {
+  const malformed = [
     [0x86, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
     [0x8b, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
     [0x90, 0, 0, 0],
@@ -146,7 +149,7 @@ test('findValueEnd returns unknownEnd for what the decoder rejects', () => {
     [0x91],
   ]
 
-  for (const bytes of refused) {
+  for (const bytes of malformed) {
     assert.is(findValueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
   }
 
@@ -155,10 +158,10 @@ test('findValueEnd returns unknownEnd for what the decoder rejects', () => {
   assert.is(findValueEnd(deep, 0, deep.length, 251), unknownEnd)
 })
 
-test('the cache of short strings changes no result', () => {
+test('the short string cache does not affect decoded values', () => {
   // More strings than the cache has slots, with equal lengths. The byte 0xe9 is not UTF-8, but is `é` in
   // Latin-1.
-  const strings = Array.from({ length: 5000 }, (_, place) => `${place + 1000}`)
+  const strings = Array.from({ length: 5000 }, (_, index) => `${index + 1000}`)
   assert.equal(decode(encode([strings, strings, 'é'])), [strings, strings, 'é'])
   assert.is(decode(Uint8Array.of(0x86, 1, 0xe9)), '\ufffd')
 })

@@ -106,39 +106,40 @@ interface Archive {
   readonly bytes: readonly Uint8Array[]
 }
 
-const block = (salt: number): string[] => Array.from({ length: 1000 }, (_, i) => `${salt}.${i}`)
+const createBlock = (salt: number): string[] => Array.from({ length: 1000 }, (_, i) => `${salt}.${i}`)
 const archive: Archive = produce<Archive>({ blocks: [], bytes: [] }, (draft) => {
-  for (let salt = 0; salt < 500; salt++) draft.blocks.push(block(salt))
+  for (let salt = 0; salt < 500; salt++) draft.blocks.push(createBlock(salt))
 })
 
 test('a state that shares parts with another has the same fingerprint as a full copy', () => {
   fingerprintOf(archive)
+
   const next = produce(archive, (draft) => {
     draft.blocks[7]?.splice(3, 1, 'changed')
   })
   assert.is.not(fingerprintOf(next), fingerprintOf(archive))
   assert.is(fingerprintOf(next), fingerprintOf(decode(encode(next))))
 
-  const back = produce(next, (draft) => {
+  const reverted = produce(next, (draft) => {
     draft.blocks[7]?.splice(3, 1, '7.3')
   })
-  assert.is(fingerprintOf(back), fingerprintOf(archive))
+  assert.is(fingerprintOf(reverted), fingerprintOf(archive))
 })
 
 test('a large part is visited once, even if it is in several states', () => {
-  let looks = 0
+  let readCount = 0
   const get = (target: object, key: string | symbol): unknown => {
-    looks += 1
+    readCount += 1
     return Reflect.get(target, key)
   }
-  const part = new Proxy(Object.freeze(block(0)), { get })
+  const part = new Proxy(Object.freeze(createBlock(0)), { get })
 
   const before = fingerprintOf(Object.freeze({ part, version: 1 }))
-  assert.ok(looks >= 1000)
+  assert.ok(readCount >= 1000)
 
-  looks = 0
+  readCount = 0
   assert.is.not(fingerprintOf(Object.freeze({ part, version: 2 })), before)
-  assert.is(looks, 0)
+  assert.is(readCount, 0)
 })
 
 test('bytes are visited each time, because they can change in place', () => {
@@ -152,12 +153,12 @@ test('bytes are visited each time, because they can change in place', () => {
 })
 
 test('objects that are not frozen are visited each time', () => {
-  const open = { list: [...large] }
-  const before = fingerprintOf(open)
+  const unfrozen = { list: [...large] }
+  const before = fingerprintOf(unfrozen)
 
-  open.list[50] = -1
+  unfrozen.list[50] = -1
 
-  assert.is.not(fingerprintOf(open), before)
+  assert.is.not(fingerprintOf(unfrozen), before)
 })
 
 test.run()

@@ -16,8 +16,8 @@ test('asBrief writes long lists and deep objects on one line', () => {
   is(asBrief({ a: { b: { c: { d: 1 } } } }), '{ a: { b: { c: { d: 1 } } } }')
 })
 
-test('asJson turns values that JSON does not have into objects with a $ key', () => {
-  const odd = {
+test('asJson represents non-JSON values as objects with a $ key', () => {
+  const nonJsonValues = {
     bytes: new Uint8Array([1, 255]),
     time: new Date(0),
     big: 5n,
@@ -28,7 +28,8 @@ test('asJson turns values that JSON does not have into objects with a $ key', ()
     table: new Table([['k', { size: 1 }]]),
     dollar: { $x: 1 },
   }
-  equal(asJson(odd), {
+
+  equal(asJson(nonJsonValues), {
     bytes: { $bytes: '01ff' },
     time: { $date: '1970-01-01T00:00:00.000Z' },
     big: { $bigint: '5' },
@@ -41,7 +42,7 @@ test('asJson turns values that JSON does not have into objects with a $ key', ()
   })
 })
 
-test('with a limit, asJson cuts long texts, and counts the parts that it leaves out', () => {
+test('with a limit, asJson truncates long strings and counts the items it omits', () => {
   equal(asJson({ text: 'x'.repeat(1000), key: 'app/size' }, 100), {
     text: `${'x'.repeat(47)}…`,
     key: 'app/size',
@@ -54,7 +55,7 @@ test('with a limit, asJson cuts long texts, and counts the parts that it leaves 
   equal(asJson({ [name]: text }, 10), { [name]: '…' })
   equal(asJson({ [name]: new Uint8Array(1000) }, 10), { [name]: { $bytes: '…' } })
 
-  const rows = Array.from({ length: 1000 }, (_, place) => [`row ${place}`, { place }] as const)
+  const rows = Array.from({ length: 1000 }, (_, index) => [`row ${index}`, { place: index }] as const)
   for (const large of [new Table(rows), new Map(rows), rows, Object.fromEntries(rows)]) {
     const { length } = JSON.stringify(asJson(large, 1000))
     ok(length > 500 && length < 5000, `${length} characters`)

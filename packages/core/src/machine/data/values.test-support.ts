@@ -1,10 +1,11 @@
-// Values of every kind that can be encoded, and of every kind that is refused.
+// Sample values of every kind that the encoder accepts or rejects.
 
 import * as assert from 'uvu/assert'
 import type { ChunkEncoder } from './chunk-encoder.ts'
 
 export const withOwnProto: object = JSON.parse('{"__proto__": 1}')
 export const bare: object = Object.assign(Object.create(null), { toString: 1 })
+
 export const values: readonly unknown[] = [
   undefined,
   null,
@@ -47,7 +48,6 @@ export const values: readonly unknown[] = [
   bare,
   new Map(),
   new Set(),
-
   new Map<unknown, unknown>([
     [1, 'a'],
     ['1', 'b'],
@@ -68,6 +68,7 @@ export function randomValue(choose: Choose, depth: number): unknown {
   const kind = depth === 0 ? 0 : choose(6)
   const parts = () => Array.from({ length: choose(5) }, () => randomValue(choose, depth - 1))
   const entries = () => parts().map((part) => [randomText(choose), part] as const)
+
   if (kind === 1) return parts()
   if (kind === 2) return Object.fromEntries(entries())
   if (kind === 3) return new Map<unknown, unknown>([...entries(), [parts(), parts()]])
@@ -86,8 +87,8 @@ export function nested(levels: number): unknown {
 }
 
 class Account {}
-const circle: unknown[] = []
-circle.push(circle)
+const cyclic: unknown[] = []
+cyclic.push(cyclic)
 
 /** Values that cannot be encoded, with their error messages. */
 export const refused: readonly (readonly [unknown, RegExp])[] = [
@@ -99,25 +100,24 @@ export const refused: readonly (readonly [unknown, RegExp])[] = [
   [{ pattern: /x/ }, /\.pattern is an instance of RegExp/],
   [new Float64Array(1), /an instance of Float64Array/],
   [{ [Symbol('key')]: 1 }, /symbols as keys/],
-  // biome-ignore lint/suspicious/noSparseArray: encode must refuse the hole.
+  // biome-ignore lint/suspicious/noSparseArray: encode must reject the hole.
   [{ list: [1, , 3] }, /\.list is an array with a hole at 1/],
-  [circle, /nested deeper than 500 levels: perhaps it contains itself$/],
+  [cyclic, /nested deeper than 500 levels: perhaps it contains itself$/],
 ]
 
-/** Returns the remaining chunks of an encoder as one, and checks their lengths. */
+/** Concatenates an encoder's remaining chunks, and checks their lengths. */
 export function joined(encoder: ChunkEncoder, nextBytes: () => number): Uint8Array {
   const chunks: Uint8Array[] = []
   for (let isLast = false; !isLast; ) {
-    const asked = nextBytes()
-    const chunk = encoder.next(asked)
-
+    const requested = nextBytes()
+    const chunk = encoder.next(requested)
     isLast = chunk.isLast
     chunks.push(chunk.bytes)
 
     const { length } = chunk.bytes
     assert.ok(
-      isLast ? length > 0 && length <= asked : length === asked,
-      `a chunk has ${length} bytes instead of ${asked}`,
+      isLast ? length > 0 && length <= requested : length === requested,
+      `a chunk has ${length} bytes instead of ${requested}`,
     )
   }
 

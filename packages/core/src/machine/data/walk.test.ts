@@ -17,7 +17,6 @@ function walk(value: unknown, copies = true) {
 const choose = choiceFrom(85)
 const samples = [
   ...values,
-
   '中'.repeat(31),
   '中'.repeat(32),
   `${'a'.repeat(41)}中`,
@@ -41,10 +40,10 @@ const samples = [
 function* objectsIn(value: unknown): Iterable<object> {
   if (typeof value !== 'object' || value === null) return
   yield value
-  for (const item of contentsOf(value)) yield* objectsIn(item)
+  for (const item of listChildren(value)) yield* objectsIn(item)
 }
 
-function contentsOf(value: object): Iterable<unknown> {
+function listChildren(value: object): Iterable<unknown> {
   if (value instanceof Map) return [...value].flat()
   return value instanceof Set ? value : Object.values(value)
 }
@@ -52,12 +51,11 @@ function contentsOf(value: object): Iterable<unknown> {
 test('a copy has the same bytes, is frozen, and shares no object with the value', () => {
   for (const value of samples) {
     const { copy } = walk(value)
-
     ok(Buffer.from(encode(copy)).equals(encode(value)))
 
-    const given = new Set(objectsIn(value))
+    const originals = new Set(objectsIn(value))
     for (const object of objectsIn(copy)) {
-      ok(!given.has(object))
+      ok(!originals.has(object))
       ok(Object.isFrozen(object) || object instanceof Date || object.constructor === Uint8Array)
       if (object instanceof Map || object instanceof Set) throws(() => object.clear())
     }
@@ -68,8 +66,8 @@ test('a value keeps its hash and its size in a copy and in a snapshot', () => {
   for (const value of samples) {
     const { copy, hash, bytes } = walk(value)
     is(bytes, estimateBytes(copy))
-    for (const same of [copy, decode(encode(value))]) {
-      const again = walk(same, false)
+    for (const equivalent of [copy, decode(encode(value))]) {
+      const again = walk(equivalent, false)
       equal([again.hash, again.bytes], [hash, bytes])
     }
   }
@@ -80,16 +78,16 @@ test('values with different bytes have different hashes', () => {
   is(new Set(samples.map((value) => walk(value).hash)).size, encodings.size)
 })
 
-test('the hash and the size are those of the copy, whatever the methods of a subclass return', () => {
-  const odd = [
+test('the hash and size describe the copy, even if the original overrides built-in methods', () => {
+  const overridden = [
     Object.defineProperty(new Map([[1, 2]]), 'size', { value: 5 }),
     Object.defineProperty(new Set([1]), 'size', { value: 5 }),
     Object.assign(new Date(), { getTime: () => 1.5 }),
   ]
-  for (const value of odd) equal(walk(walk(value).copy), walk(value))
+  for (const value of overridden) equal(walk(walk(value).copy), walk(value))
 })
 
-test('all bit patterns of NaN have one hash', () => {
+test('all bit patterns of NaN have the same hash', () => {
   const [other] = new Float64Array(new Uint32Array([1, 0x7ff80001]).buffer)
   is(walk(other).hash, walk(Number.NaN).hash)
 })

@@ -78,52 +78,56 @@ test('each part has its own state, commands, timers, effects and events', async 
   const replica = await openReplica({ machine, ...options() })
   const warnings: Warning[] = []
   replica.on('warning', (warning) => warnings.push(warning))
-  const ofCounter = replica.part('counter')
-  const ofJobs = replica.part('jobs')
-  const events = ofCounter.events()
-  is(await ofCounter.submit.add(2), 2)
+  const counterPart = replica.part('counter')
+  const jobsPart = replica.part('jobs')
+  const events = counterPart.events()
+
+  is(await counterPart.submit.add(2), 2)
   is(await replica.submit['counter/add'](1), 3)
   equal((await events.next()).value?.event, { added: 2 })
-  is(await ofCounter.read(({ value }) => value), 3)
+  is(await counterPart.read(({ value }) => value), 3)
+
   // The onMembership of `jobs` threw an error. That did not undo the change of `counter`.
-  is(ofCounter.state.members, 1)
+  is(counterPart.state.members, 1)
   const failures = warnings.flatMap((warning) => (warning.notice === 'machine-failed' ? warning.name : []))
   equal(failures, ['jobs/onMembership'])
-  equal(replica.state.counter, ofCounter.state)
+  equal(replica.state.counter, counterPart.state)
 
-  const changed = new Promise((resolve) => ofJobs.changes((state) => state.done, resolve))
-  ofJobs.perform({ run: (job) => `${job} is done` })
-  ok(await ofJobs.submit.start('a'))
+  const changed = new Promise((resolve) => jobsPart.changes((state) => state.done, resolve))
+  jobsPart.perform({ run: (job) => `${job} is done` })
+  ok(await jobsPart.submit.start('a'))
   await changed
-  equal([...ofJobs.state.done], [['a', 'a is done']])
+  equal([...jobsPart.state.done], [['a', 'a is done']])
 
-  await ofCounter.submit.add(8)
-  const [timer] = [...ofCounter.admin.timers()]
+  await counterPart.submit.add(8)
+  const [timer] = [...counterPart.admin.timers()]
   is(timer?.key, 'late')
-  equal(ofCounter.timesOf('late'), [timer?.dueMs])
-  equal([...ofJobs.admin.timers()], [])
+  equal(counterPart.timesOf('late'), [timer?.dueMs])
+  equal([...jobsPart.admin.timers()], [])
 
-  await ofCounter.submit.add(7)
+  await counterPart.submit.add(7)
   await new Promise<void>((resolve) =>
-    ofCounter.subscribe(
+    counterPart.subscribe(
       ({ value }) => value === 0,
       () => resolve(),
     ),
   )
+
   throws(
-    () => (ofCounter.submit as unknown as Record<string, unknown>)['start'],
+    () => (counterPart.submit as unknown as Record<string, unknown>)['start'],
     /no command 'counter\/start'/,
   )
   throws(() => replica.part('store' as never), /there is no part store/)
+
   await replica.close()
 })
 
 test('a group adopts a new part and a new version of a part, and keeps the state of the other parts', async () => {
   const disk = new MemoryDisk()
   const before = await openReplica({ machine: first, ...options(), storage: disk.open() })
-
   await before.part('counter').submit.add(5)
   await before.close()
+
   const after = await openReplica({ machine: third, ...options(), storage: disk.open() })
 
   // The group adopts the new version with the first view.
@@ -141,38 +145,39 @@ test('readers see the initial state of a part that the group does not have yet',
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const open = <M extends Machine>(machine: M, nodeid: number) =>
     openReplica({ machine, group: 'all', transport: network.node(nodeid), voters: [1, 2], history: {} })
+
   const old = await open(first, 2)
   const upgraded = await open(second, 1)
-  const ofJobs = upgraded.part('jobs')
+  const jobsPart = upgraded.part('jobs')
 
-  // These selectors run again after each entry. If one threw an error, the uncaught exception would end the
+  // These selectors run again after each entry. If one threw an error, the uncaught exception would kill the
   // process.
-  ofJobs.subscribe(
+  jobsPart.subscribe(
     ({ done }) => done.size,
     () => unreachable(),
   )
-  ofJobs.changes(
+  jobsPart.changes(
     ({ done }) => done,
     () => unreachable(),
   )
   await upgraded.part('counter').submit.add(1)
 
-  equal([upgraded.version, ofJobs.version, upgraded.part('counter').version], [1, 0, 1])
+  equal([upgraded.version, jobsPart.version, upgraded.part('counter').version], [1, 0, 1])
   equal([upgraded.state.counter.value, upgraded.state.jobs.done.size], [1, 0])
   is(upgraded.state, upgraded.state)
-  is(await ofJobs.read(({ done }) => done.size), 0)
-  is(ofJobs.history.at(ofJobs.history.last)?.done.size, 0)
-  throws(() => ofJobs.perform(null as never), /pass an object with a function/)
-  throws(() => ofJobs.part('counter' as never), /only a machine made by combine has parts/)
+  is(await jobsPart.read(({ done }) => done.size), 0)
+  is(jobsPart.history.at(jobsPart.history.last)?.done.size, 0)
+  throws(() => jobsPart.perform(null as never), /pass an object with a function/)
+  throws(() => jobsPart.part('counter' as never), /only a machine made by combine has parts/)
 
   await Promise.all([old.close(), upgraded.close()])
 })
 
 /** Returns the state of a group that ran these versions, one after the other. */
-function migrated<State>(machine: Machine<State>, versions: readonly number[]): ReplicatedState<State> {
+function runVersions<State>(machine: Machine<State>, versions: readonly number[]): ReplicatedState<State> {
   const replica = new ReplicatedState(machine)
-  versions.forEach((version, at) => {
-    replica.apply(at + 1, view({ participants: [process(1)], version }), incarnation(1))
+  versions.forEach((version, index) => {
+    replica.apply(index + 1, view({ participants: [process(1)], version }), incarnation(1))
   })
   return replica
 }
@@ -182,17 +187,16 @@ test('the states that a part returns from `initial` and `migrate` are copied', (
   const notes = defineMachine({ name: 'notes', version: 1, initial: () => shared, reducers: {} })
   const newNotes = defineMachine({ ...notes.definition, version: 2, previous: notes, migrate: () => shared })
   const previous = combine({ name: 'all', version: 2, previous: first, parts: { counter, notes } })
-
   const machine = combine({ name: 'all', version: 3, previous, parts: { counter, notes: newNotes } })
 
   for (const versions of [[1, 2], [2, 3], [3]]) {
-    equal(migrated(machine, versions).state.notes, { bytes: new Uint8Array([97]), list: [1] })
+    equal(runVersions(machine, versions).state.notes, { bytes: new Uint8Array([97]), list: [1] })
   }
   is(Object.isFrozen(shared.list), false)
 })
 
-test('replicas have equal states even if their programs list the parts in different orders', () => {
-  const drawing = (name: string) =>
+test('replicas have equal states even if their builds list the parts in different orders', () => {
+  const defineRandomMachine = (name: string) =>
     defineMachine({
       name,
       version: 1,
@@ -203,38 +207,43 @@ test('replicas have equal states even if their programs list the parts in differ
       },
     })
 
-  const a = drawing('a')
-  const b = drawing('b')
+  const a = defineRandomMachine('a')
+  const b = defineRandomMachine('b')
 
   const [one, other] = [
     { a, b },
     { b, a },
-  ].map((parts) => migrated(combine({ name: 'all', version: 1, parts }), [1, 1]))
+  ].map((parts) => runVersions(combine({ name: 'all', version: 1, parts }), [1, 1]))
 
   equal(one?.state, other?.state)
   is(one?.digest(), other?.digest())
 })
 
-test('parts that do not fit the previous version are refused', () => {
-  const refused = (previous: Machine, parts: Parts, message: RegExp) =>
+test('parts that are incompatible with the previous version are rejected', () => {
+  const assertRejected = (previous: Machine, parts: Parts, message: RegExp) =>
     throws(
       () => combine({ name: 'all', version: previous.version + 1, previous, parts }),
-      ({ message: text }: Error) => message.test(text),
+      ({ message: actual }: Error) => message.test(actual),
     )
 
-  refused(second, { counter }, /the part 'jobs' of previous is missing/)
-  refused(third, { counter, jobs }, /'jobs' must be version 2 of machine 'jobs'.*got version 1 of 'jobs'/)
-  refused(second, { counter, jobs: counter }, /got version 1 of 'counter'/)
+  assertRejected(second, { counter }, /the part 'jobs' of previous is missing/)
+  assertRejected(
+    third,
+    { counter, jobs },
+    /'jobs' must be version 2 of machine 'jobs'.*got version 1 of 'jobs'/,
+  )
+  assertRejected(second, { counter, jobs: counter }, /got version 1 of 'counter'/)
+
   const unrelated = defineMachine({ ...jobs.definition, version: 2 })
-  refused(second, { counter, jobs: unrelated }, /or have that version as its own previous/)
-  refused({ ...counter, name: 'all' }, { counter }, /previous must be a machine made by combine/)
+  assertRejected(second, { counter, jobs: unrelated }, /or have that version as its own previous/)
+  assertRejected({ ...counter, name: 'all' }, { counter }, /previous must be a machine made by combine/)
 })
 
-test('parts that cannot be combined are refused', () => {
-  const refused = (parts: object, message: RegExp) =>
+test('parts that cannot be combined are rejected', () => {
+  const assertRejected = (parts: object, message: RegExp) =>
     throws(
       () => combine({ name: 'all', version: 1, parts: parts as { a: Machine } }),
-      ({ message: text }: Error) => message.test(text),
+      ({ message: actual }: Error) => message.test(actual),
     )
 
   throws(
@@ -242,10 +251,11 @@ test('parts that cannot be combined are refused', () => {
     /there is no option limits/,
   )
 
-  refused({ constructor: counter }, /a part cannot have the name 'constructor'/)
-  refused({ a: {} }, /'a' must be a machine made by defineMachine/)
+  assertRejected({ constructor: counter }, /a part cannot have the name 'constructor'/)
+  assertRejected({ a: {} }, /'a' must be a machine made by defineMachine/)
+
   const combined = combine({ name: 'some', version: 1, parts: { counter } })
-  refused({ a: combined }, /'a' is a combined machine. Name its parts here instead/)
+  assertRejected({ a: combined }, /'a' is a combined machine. Name its parts here instead/)
 })
 
 test.run()

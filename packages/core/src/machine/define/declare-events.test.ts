@@ -1,4 +1,4 @@
-// The types of events. Each `@ts-expect-error` marks what the compiler must refuse.
+// Event types. Each `@ts-expect-error` marks code that the compiler must reject.
 
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
@@ -34,6 +34,7 @@ const bell = defineMachine({
   onMembership: (_state, { left }, ctx) => left.forEach(ctx.emit),
   events: z.object({ rung: z.number() }),
 })
+
 type Light = { readonly type: 'on'; readonly lux: number } | { readonly type: 'off' }
 const lamp = defineMachine({
   ...empty,
@@ -47,22 +48,23 @@ type Rung = { readonly rung: number }
 
 test('the events of a machine, of a combined machine and of a part have their declared types', async () => {
   same<EventOf<typeof lamp>, Light>(true)
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   await using replica = await openReplica({ machine: house, group: 'house', transport, voters: [1] })
-  const ofWhole = replica.events()
-  const ofPart = replica.part('bell').events()
+  const allEvents = replica.events()
+  const bellEvents = replica.part('bell').events()
+
   await replica.part('bell').submit.ring(2)
-  const whole = (await ofWhole.next()).value?.event
-  const part = (await ofPart.next()).value?.event
+  const whole = (await allEvents.next()).value?.event
+  const part = (await bellEvents.next()).value?.event
+
   same<typeof whole, PartEvent<'bell', Rung> | PartEvent<'lamp', Light> | undefined>(true)
   same<typeof part, Rung | undefined>(true)
-
   equal([whole, part], [{ part: 'bell', event: { rung: 2 } }, { rung: 2 }])
 })
 
-test('events are unknown unless they are declared, and a declaration must be one', () => {
+test('undeclared events have the type unknown, and an invalid declaration is rejected', () => {
   const plain = defineMachine({ ...empty, name: 'plain' })
-
   same<EventOf<typeof plain>, unknown>(true)
 
   // @ts-expect-error neither a schema nor the result of declareEvents

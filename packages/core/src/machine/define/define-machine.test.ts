@@ -1,5 +1,5 @@
-// Definitions, the types that follow from them, and upgrades. Each `@ts-expect-error` marks what the compiler
-// must refuse.
+// Machine definitions and the types inferred from them. Each `@ts-expect-error` marks code that the compiler
+// must reject.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -44,7 +44,7 @@ const bank = defineMachine({
   },
 })
 
-test('submit has the types of the reducers', () => {
+test('the types of submit are inferred from the reducers', () => {
   type Submit = Commands<typeof bank>
   same<Submit['add'], (input: number) => Promise<number>>(true)
   same<Submit['open'], (input: { name: string; deposit?: number }) => Promise<void>>(true)
@@ -55,10 +55,10 @@ test('submit has the types of the reducers', () => {
   same<StateOf<typeof bank>['total'], number>(true)
 })
 
-test('the compiler refuses calls that do not fit a reducer', () => {
+test('the compiler rejects calls that do not match a reducer', () => {
   const submit = {} as Commands<typeof bank>
 
-  const wrong = [
+  const invalidCalls = [
     // @ts-expect-error the input must be a number
     () => submit.add('5'),
     // @ts-expect-error the input is missing
@@ -71,10 +71,10 @@ test('the compiler refuses calls that do not fit a reducer', () => {
     () => submit.open({ name: 'a', surname: 'b' }),
   ]
 
-  assert.is(wrong.length, 5)
+  assert.is(invalidCalls.length, 5)
 })
 
-test('the compiler knows the timers and their inputs in reducers', () => {
+test('the compiler checks timer names and inputs in reducers', () => {
   const machine = defineMachine({
     name: 'alarm',
     version: 1,
@@ -101,10 +101,11 @@ test('the compiler knows the timers and their inputs in reducers', () => {
       },
     },
   })
+
   same<keyof Commands<typeof machine>, 'set'>(true)
 })
 
-test('the compiler knows the effects, their inputs and their results', () => {
+test('the compiler checks effect names, inputs and results', () => {
   const machine = defineMachine({
     name: 'jobs',
     version: 1,
@@ -158,7 +159,7 @@ test('the compiler knows the effects, their inputs and their results', () => {
   same<keyof EffectsOf<typeof bank>, never>(true)
 })
 
-test('a schema gives a command the types of its input', () => {
+test("a command's input type is inferred from its schema", () => {
   const machine = defineMachine({
     name: 'checked',
     version: 1,
@@ -183,15 +184,15 @@ test('a schema gives a command the types of its input', () => {
   assert.match(error.message, /^The input of 'add' is not valid: by: .*int/)
 })
 
-const sound = { name: 'sound', version: 1, initial: () => ({}), reducers: {} }
+const validDefinition = { name: 'sound', version: 1, initial: () => ({}), reducers: {} }
 
-/** Passes a definition that the types forbid, as a JavaScript program can. */
+/** Passes a definition that the types forbid, as a JavaScript caller can. */
 function define(definition: object): unknown {
-  return defineMachine({ ...sound, ...definition } as typeof sound)
+  return defineMachine({ ...validDefinition, ...definition } as typeof validDefinition)
 }
 
 test('defineMachine says what is wrong with a definition', () => {
-  const bad: readonly (readonly [object, RegExp])[] = [
+  const invalidDefinitions: readonly (readonly [object, RegExp])[] = [
     [{ name: '' }, /needs a name/],
     [{ version: 0 }, /version of machine 'sound' must be a positive integer \(got 0\)/],
     [{ version: '1' }, /version of machine 'sound' must be a positive integer \(got '1'\)/],
@@ -205,7 +206,7 @@ test('defineMachine says what is wrong with a definition', () => {
     [{ reducers: { add: null } }, /the reducer 'add' must be a function \(got null\)/],
     [{ reducers: { async *add() {} } }, /the reducer 'add' must be a plain/],
     [{ reducers: { *add() {} } }, /the reducer 'add' must be a plain/],
-    // biome-ignore lint/suspicious/noThenProperty: defineMachine must refuse this name.
+    // biome-ignore lint/suspicious/noThenProperty: defineMachine must reject this name.
     [{ reducers: { then() {} } }, /no command can be named 'then'/],
     [{ reducers: undefined }, /machine 'sound' needs reducers/],
     [{ onMembership: 5 }, /onMembership must be a function if it is set/],
@@ -241,7 +242,8 @@ test('defineMachine says what is wrong with a definition', () => {
     [{ inputs: { add: z.string() } }, /inputs\.add was given, but there is no reducer 'add'/],
     [{ reducers: { add() {} }, inputs: { add: {} } }, /inputs\.add must be a Standard Schema/],
   ]
-  for (const [definition, message] of bad) {
+
+  for (const [definition, message] of invalidDefinitions) {
     const error = errorOf(() => define(definition))
     assert.is(error.code, 'BadOption')
     assert.match(error.message, message)
@@ -249,11 +251,11 @@ test('defineMachine says what is wrong with a definition', () => {
 })
 
 test('defineMachine without a definition says what a definition needs', () => {
-  const nothing = undefined as unknown as typeof sound
+  const nothing = undefined as unknown as typeof validDefinition
   assert.match(errorOf(() => defineMachine(nothing)).message, /at least name, version, initial and reducers/)
 })
 
-test('readers get tables without the methods that write', () => {
+test('readers get read-only tables', () => {
   const shop = defineMachine({
     name: 'shop',
     version: 1,

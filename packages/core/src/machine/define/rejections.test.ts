@@ -1,4 +1,4 @@
-// The codes of rejections. Each `@ts-expect-error` marks what the compiler must refuse.
+// Rejection codes. Each `@ts-expect-error` marks code that the compiler must reject.
 
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -47,10 +47,10 @@ const open = () =>
   })
 const caught = (error: unknown): unknown => error
 
-test('a caller recognizes a declared code, and a reserved one', async () => {
+test('isRejection recognizes both declared and reserved codes', async () => {
   await using replica = await open()
-
   await replica.submit.take()
+
   const error = await replica.submit.take().catch(caught)
   is(isRejection(error, pool, 'not-found'), false)
   is(isRejection(error, door), false)
@@ -59,6 +59,7 @@ test('a caller recognizes a declared code, and a reserved one', async () => {
   same<typeof error.code, 'pool-full' | 'not-found' | ReservedRejectionCode>(true)
   ok(isRejection(error, pool, 'pool-full'))
   equal([error.message, error.data], ['No address is free', { size: 1 }])
+
   ok(isRejection(await replica.submit.wakeTwice().catch(caught), pool, 'too-many-timers'))
   is(isRejection({ code: 'pool-full' }, pool, 'pool-full'), false)
 })
@@ -74,7 +75,7 @@ test('a command fails, and changes nothing, if its reducer rejects it with an un
   equal(replica.state.free, ['a'])
 })
 
-test('a caller cannot ask for an undeclared code', () => {
+test('isRejection throws if it is passed an undeclared code', () => {
   // @ts-expect-error the machine does not declare this code
   is(errorOf(() => isRejection(new Error(), pool, 'pool-ful')).code, 'BadOption')
 })

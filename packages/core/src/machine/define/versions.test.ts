@@ -47,7 +47,7 @@ function participants(version: number): Parameters<typeof view>[0] {
   return { participants: [process(1)], version }
 }
 
-test('a newer program that runs an older version has the same states as the older program', () => {
+test('a newer build that runs an older version reaches the same state as the older build', () => {
   const older = new ReplicatedState(first)
   const newer = new ReplicatedState(third)
 
@@ -107,8 +107,8 @@ test('each step of a migration draws different random numbers, even if one entry
 
 test('an older snapshot is restored as it is, and migrated when the group raises its version', () => {
   const older = new ReplicatedState(first)
-
   older.apply(1, view(participants(1)), own)
+
   const newer = new ReplicatedState(third)
   newer.restore(older.snapshot())
   assert.equal([newer.versions.machine, newer.state], [1, { count: 0 }])
@@ -117,27 +117,28 @@ test('an older snapshot is restored as it is, and migrated when the group raises
   assert.equal(newer.state, { counts: [0], steps: ['1 to 2'] })
 })
 
-test('limits change with the version that the group runs, not with the program', () => {
+test('limits change with the version that the group runs, not with the build', () => {
   const replicated = new ReplicatedState(third)
-  const away = (timeMs: number, version: number) => view({ participants: [process(2)], timeMs, version })
+  const viewWithoutSelf = (timeMs: number, version: number) =>
+    view({ participants: [process(2)], timeMs, version })
 
   replicated.apply(1, view(participants(2)), own)
-  replicated.apply(2, away(2000, 2), own)
-  replicated.apply(3, away(2100, 3), own)
+  replicated.apply(2, viewWithoutSelf(2000, 2), own)
+  replicated.apply(3, viewWithoutSelf(2100, 3), own)
 
   assert.is(replicated.session(own), 0)
 })
 
-test('a program that is too old for a group or a snapshot refuses it', () => {
+test('a build rejects a group or a snapshot whose version is too new', () => {
   const newer = new ReplicatedState(third)
   newer.apply(1, view(participants(2)), own)
   const older = new ReplicatedState(first)
 
-  for (const act of [
+  for (const action of [
     () => older.restore(newer.snapshot()),
     () => older.apply(1, view(participants(2)), own),
   ]) {
-    const error = errorOf(act)
+    const error = errorOf(action)
     assert.is(error.code, 'VersionTooNew')
     assert.match(
       error.message,
@@ -146,9 +147,8 @@ test('a program that is too old for a group or a snapshot refuses it', () => {
   }
 })
 
-test('a program that is too new for a snapshot refuses it', () => {
+test('a build rejects a snapshot whose version is too old', () => {
   const older = new ReplicatedState(first)
-
   older.apply(1, view(participants(1)), own)
 
   const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
@@ -186,7 +186,7 @@ test('a migration that returns no state fails', () => {
   assert.match(String(startedState(forgetful).tryMigration().failure?.error), /A state must be an object/)
 })
 
-test('each version takes its own input of a command, and does not apply a command without one', () => {
+test('each version applies its own variant of a command, and skips a command that has none', () => {
   const variants = [
     [
       { input: 1, versions: [1] },
@@ -197,10 +197,10 @@ test('each version takes its own input of a command, and does not apply a comman
 
   const body = {
     ...commands([['add'], ['add']]),
-    commands: Buffer.concat(variants.map((each) => encodeVariants('add', each))),
+    commands: Buffer.concat(variants.map((commandVariants) => encodeVariants('add', commandVariants))),
   }
-  const old = startedState(third)
 
+  const old = startedState(third)
   old.apply(2, body, own)
   assert.equal(old.state, { count: 101 })
 
@@ -272,7 +272,7 @@ for (const [name, problem] of [
   ['ring', /the pending timer 'bell' needs timers\.ring, which version 2 lacks/],
   ['call', /the pending effect 'phone' needs effects\.call, which version 2 lacks/],
 ] as const) {
-  test(`the trial fails if the new version lacks the pending '${name}'`, () => {
+  test(`a trial migration fails if the new version lacks the pending '${name}'`, () => {
     const replicated = withPending(defineMachine(idle), name)
     const before = replicated.snapshot()
 
@@ -285,7 +285,7 @@ for (const [name, problem] of [
   })
 }
 
-test('the switch has the same result with and without a trial, although time has passed', () => {
+test('an earlier trial migration does not affect the result of the version switch', () => {
   const timed = defineMachine({
     ...idle,
     timers: { ring() {} },
@@ -307,7 +307,7 @@ test('the switch has the same result with and without a trial, although time has
   assert.equal(tried?.events, ['migrated'])
 })
 
-test('an effect that one of several migrations stops still ends', () => {
+test('an effect that is stopped by an intermediate migration still calls `done`', () => {
   const effects = {
     call: {
       done: (state: { log: string[] }, _text: string, _outcome: EffectOutcome<number>) =>
@@ -330,7 +330,7 @@ test('an effect that one of several migrations stops still ends', () => {
   assert.equal([replicated.state.log, replicated.effects.size], [['ended'], 0])
 })
 
-test('the result of a trial is dropped when another entry is applied', () => {
+test('the result of a trial migration is discarded when another entry is applied', () => {
   const replicated = withPending(defineMachine({ ...idle, timers: { ring() {} } }), 'ring')
 
   replicated.tryMigration()
@@ -341,7 +341,7 @@ test('the result of a trial is dropped when another entry is applied', () => {
   assert.equal([replicated.state, replicated.nextTimerMs], [state, null])
 })
 
-test('migrate can end the timers and effects that the new version lacks', () => {
+test('migrate can cancel the timers and effects that the new version lacks', () => {
   const tidy = defineMachine({
     ...idle,
     migrate(old, { cancel, stop }) {
@@ -429,6 +429,7 @@ test('the compiler checks a version against the previous one', () => {
 
   // @ts-expect-error: the old table lacks an index.
   defineMachine({ ...next, initial: indexed })
+
   defineMachine({ ...next, initial: indexed, migrate: (old) => old })
 
   // @ts-expect-error: the result lacks `notes`.

@@ -1,4 +1,4 @@
-// Needs its own process: the guard wraps globals for good, and these tests replace some of them.
+// Needs its own process: the guard wraps globals permanently, and these tests replace some of them.
 
 import childProcess from 'node:child_process'
 import nodeCrypto, { randomBytes } from 'node:crypto'
@@ -99,7 +99,7 @@ test('forbidden calls throw, and the error names the call and what to use instea
   }
 })
 
-test('a function that catches the error of a forbidden call fails nevertheless', () => {
+test('a function still fails if it catches the error from a forbidden call', () => {
   const swallow = () => {
     try {
       Math.random()
@@ -122,7 +122,7 @@ test('a function that catches the error of a forbidden call fails nevertheless',
   assert.match(errorOf(() => runGuarded(replace)).message, /Math\.random/)
 })
 
-test('a machine can make dates from a given time', () => {
+test('a machine can create a date from an explicit timestamp', () => {
   const date = runGuarded(() => new Date(5))
 
   assert.ok(date instanceof Date && date.getTime() === 5)
@@ -135,13 +135,13 @@ test('a machine can make dates from a given time', () => {
 })
 
 test('a machine can read and format dates in UTC', () => {
-  const text = () =>
+  const formatDates = () =>
     `${new Date(5).toISOString()} ${new Date(5).getUTCHours()} ${JSON.stringify(new Date(5))}`
-  assert.is(runGuarded(text), '1970-01-01T00:00:00.005Z 0 "1970-01-01T00:00:00.005Z"')
+  assert.is(runGuarded(formatDates), '1970-01-01T00:00:00.005Z 0 "1970-01-01T00:00:00.005Z"')
 })
 
 test('a machine can parse dates that do not depend on the local time zone', () => {
-  const texts = [
+  const dateStrings = [
     '2020',
     '2020-02',
     '2020-02-03',
@@ -154,13 +154,16 @@ test('a machine can parse dates that do not depend on the local time zone', () =
     'none',
   ]
 
-  const parsed = texts.map((text) => Date.parse(text))
-  const guarded = runGuarded(() => texts.flatMap((text) => [Date.parse(text), new Date(text).getTime()]))
+  const parsed = dateStrings.map((text) => Date.parse(text))
+  const guarded = runGuarded(() =>
+    dateStrings.flatMap((text) => [Date.parse(text), new Date(text).getTime()]),
+  )
 
   assert.equal(
     guarded,
     parsed.flatMap((timeMs) => [timeMs, timeMs]),
   )
+
   for (const text of [
     '2020-02-03T04:05',
     '2020-02-03 04:05',
@@ -194,15 +197,15 @@ test('a machine can use the console, and the guard is on again afterwards', () =
   const log = console.log
 
   // A stream that writes into a pipe uses process.nextTick, too.
-  console.log = (...what: unknown[]) => nextTick(() => written.push(...what))
+  console.log = (...args: unknown[]) => nextTick(() => written.push(...args))
 
   try {
-    const says = () => {
+    const logThenDraw = () => {
       console.log('said')
       return Math.random()
     }
 
-    assert.match(errorOf(() => runGuarded(says)).message, /Math\.random/)
+    assert.match(errorOf(() => runGuarded(logThenDraw)).message, /Math\.random/)
 
     console.log = () => process.nextTick(() => {})
     runGuarded(() => console.log('by a stream'))
@@ -214,7 +217,7 @@ test('a machine can use the console, and the guard is on again afterwards', () =
 })
 
 test('the guard restores all global functions after each run, even after an error', () => {
-  const guarded = (): unknown[] => [
+  const captureGlobals = (): unknown[] => [
     Date,
     Date.now,
     Math.random,
@@ -226,12 +229,13 @@ test('the guard restores all global functions after each run, even after an erro
     crypto.randomUUID,
   ]
 
-  const before = guarded()
-  assert.throws(() => runGuarded(() => Math.random()))
+  const before = captureGlobals()
 
+  assert.throws(() => runGuarded(() => Math.random()))
   runGuarded(() => 1)
-  const after = guarded()
-  for (const [place, value] of before.entries()) assert.is(after[place], value)
+
+  const after = captureGlobals()
+  for (const [index, value] of before.entries()) assert.is(after[index], value)
   assert.not(Object.hasOwn(performance, 'now'))
   assert.ok(Math.random() < 1 && Date.now() > 0)
 })
@@ -264,9 +268,8 @@ const machine = defineMachine({
  * True if `gamble` fails in a group with this value of `guard`. The replica's own `guard` has the opposite
  * value.
  */
-function fails(guard: boolean): boolean {
+function gambleFails(guard: boolean): boolean {
   const replicated = new ReplicatedState(machine, { guard: !guard })
-
   replicated.apply(1, view({ participants: [member(1)], guard }), own)
 
   const { failures } = replicated.apply(2, commands([['gamble']]), own)
@@ -276,9 +279,9 @@ function fails(guard: boolean): boolean {
   return failures.length > 0
 }
 
-test('the guard follows the setting of the group and not that of the replica', () => {
-  assert.is(fails(true), true)
-  assert.is(fails(false), false)
+test("the guard follows the group's setting, not the replica's", () => {
+  assert.is(gambleFails(true), true)
+  assert.is(gambleFails(false), false)
 })
 
 test('the guard is on while initial() runs', () => {
@@ -288,52 +291,52 @@ test('the guard is on while initial() runs', () => {
 
 // Functions of Node's modules
 
-const nothing = (): void => {}
+const noop = (): void => {}
 const path = fileURLToPath(import.meta.url)
-const absent = `${path}.absent`
+const missingPath = `${path}.absent`
 const server = net.createServer()
 const socket = dgram.createSocket('udp4')
 socket.unref()
 
 const { privateKey: ecKey } = nodeCrypto.generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
 
-const outside = 'do it before submit'
+const ioHint = 'do it before submit'
 const forbiddenInModules: readonly (readonly [call: () => unknown, name: string, instead: string])[] = [
-  [() => timers.setTimeout(nothing, 1), 'timers.setTimeout', 'ctx.schedule'],
-  [() => timers.setImmediate(nothing), 'timers.setImmediate', 'ctx.schedule'],
+  [() => timers.setTimeout(noop, 1), 'timers.setTimeout', 'ctx.schedule'],
+  [() => timers.setImmediate(noop), 'timers.setImmediate', 'ctx.schedule'],
   [() => timersPromises.setTimeout(1), 'timers.promises.setTimeout', 'ctx.schedule'],
-  [() => fs.readFileSync(path), 'fs.readFileSync', outside],
-  [() => fs.mkdirSync(absent), 'fs.mkdirSync', outside],
-  [() => fs.rmSync(absent), 'fs.rmSync', outside],
-  [() => fs.unlinkSync(absent), 'fs.unlinkSync', outside],
-  [() => fs.copyFileSync(absent, absent), 'fs.copyFileSync', outside],
-  [() => fs.lstatSync(path), 'fs.lstatSync', outside],
-  [() => fs.accessSync(path), 'fs.accessSync', outside],
-  [() => fs.exists(path, nothing), 'fs.exists', outside],
-  [() => fs.opendirSync('/'), 'fs.opendirSync', outside],
-  [() => fs.mkdtempSync(`${absent}/`), 'fs.mkdtempSync', outside],
-  [() => fs.readlinkSync(path), 'fs.readlinkSync', outside],
-  [() => fs.realpathSync(path), 'fs.realpathSync', outside],
-  [() => fs.promises.readFile(path), 'fs.promises.readFile', outside],
-  [() => fs.promises.access(path), 'fs.promises.access', outside],
-  [() => fs.promises.unlink(absent), 'fs.promises.unlink', outside],
-  [() => fs.promises.appendFile(`${absent}/x`, ''), 'fs.promises.appendFile', outside],
-  [() => fs.promises.mkdir('/'), 'fs.promises.mkdir', outside],
-  [() => childProcess.execSync('true'), 'child_process.execSync', outside],
-  [() => childProcess.execFile('true'), 'child_process.execFile', outside],
-  [() => childProcess.execFileSync('true'), 'child_process.execFileSync', outside],
-  [() => dns.promises.lookup('127.0.0.1'), 'dns.promises.lookup', outside],
-  [() => http.get('http://127.0.0.1:1/'), 'http.get', outside],
-  [() => net.connect(1, '127.0.0.1'), 'net.connect', outside],
-  [() => dgram.createSocket('udp4'), 'dgram.createSocket', outside],
-  [() => server.listen(0, '127.0.0.1'), 'server.listen', outside],
-  [() => socket.send('x', 1, '127.0.0.1'), 'socket.send', outside],
-  [() => new Writable().write('x'), 'writable.write', outside],
-  [() => new Duplex().end(), 'duplex.end', outside],
-  [() => new Worker('0', { eval: true }), 'worker_threads.Worker', outside],
-  [() => os.uptime(), 'os.uptime', outside],
-  [() => zlib.gzip('x', nothing), 'zlib.gzip', 'ends in Sync'],
-  [() => nodeCrypto.scrypt('x', 'y', 1, nothing), 'crypto.scrypt', 'ends in Sync'],
+  [() => fs.readFileSync(path), 'fs.readFileSync', ioHint],
+  [() => fs.mkdirSync(missingPath), 'fs.mkdirSync', ioHint],
+  [() => fs.rmSync(missingPath), 'fs.rmSync', ioHint],
+  [() => fs.unlinkSync(missingPath), 'fs.unlinkSync', ioHint],
+  [() => fs.copyFileSync(missingPath, missingPath), 'fs.copyFileSync', ioHint],
+  [() => fs.lstatSync(path), 'fs.lstatSync', ioHint],
+  [() => fs.accessSync(path), 'fs.accessSync', ioHint],
+  [() => fs.exists(path, noop), 'fs.exists', ioHint],
+  [() => fs.opendirSync('/'), 'fs.opendirSync', ioHint],
+  [() => fs.mkdtempSync(`${missingPath}/`), 'fs.mkdtempSync', ioHint],
+  [() => fs.readlinkSync(path), 'fs.readlinkSync', ioHint],
+  [() => fs.realpathSync(path), 'fs.realpathSync', ioHint],
+  [() => fs.promises.readFile(path), 'fs.promises.readFile', ioHint],
+  [() => fs.promises.access(path), 'fs.promises.access', ioHint],
+  [() => fs.promises.unlink(missingPath), 'fs.promises.unlink', ioHint],
+  [() => fs.promises.appendFile(`${missingPath}/x`, ''), 'fs.promises.appendFile', ioHint],
+  [() => fs.promises.mkdir('/'), 'fs.promises.mkdir', ioHint],
+  [() => childProcess.execSync('true'), 'child_process.execSync', ioHint],
+  [() => childProcess.execFile('true'), 'child_process.execFile', ioHint],
+  [() => childProcess.execFileSync('true'), 'child_process.execFileSync', ioHint],
+  [() => dns.promises.lookup('127.0.0.1'), 'dns.promises.lookup', ioHint],
+  [() => http.get('http://127.0.0.1:1/'), 'http.get', ioHint],
+  [() => net.connect(1, '127.0.0.1'), 'net.connect', ioHint],
+  [() => dgram.createSocket('udp4'), 'dgram.createSocket', ioHint],
+  [() => server.listen(0, '127.0.0.1'), 'server.listen', ioHint],
+  [() => socket.send('x', 1, '127.0.0.1'), 'socket.send', ioHint],
+  [() => new Writable().write('x'), 'writable.write', ioHint],
+  [() => new Duplex().end(), 'duplex.end', ioHint],
+  [() => new Worker('0', { eval: true }), 'worker_threads.Worker', ioHint],
+  [() => os.uptime(), 'os.uptime', ioHint],
+  [() => zlib.gzip('x', noop), 'zlib.gzip', 'ends in Sync'],
+  [() => nodeCrypto.scrypt('x', 'y', 1, noop), 'crypto.scrypt', 'ends in Sync'],
   [() => nodeCrypto.generateKeySync('hmac', { length: 64 }), 'crypto.generateKeySync', 'ctx.random()'],
   [() => nodeCrypto.randomBytes(1), 'crypto.randomBytes', 'ctx.random()'],
   [() => nodeCrypto.pseudoRandomBytes(1), 'crypto.pseudoRandomBytes', 'ctx.random()'],
@@ -378,14 +381,14 @@ test('outside of a machine, all functions work as before', async () => {
   await worker.terminate()
 })
 
-test('a machine can call functions of Node modules that return the same on every replica', () => {
-  const same = () => [
+test('a machine can call functions of Node modules that return the same result on every replica', () => {
+  const callPureFunctions = () => [
     net.isIP('::1'),
     zlib.gunzipSync(zlib.gzipSync('x')).toString(),
     timers.clearTimeout(undefined),
   ]
 
-  assert.equal(runGuarded(same), [6, 'x', undefined])
+  assert.equal(runGuarded(callPureFunctions), [6, 'x', undefined])
   assert.is(
     runGuarded(() => nodeCrypto.createHash('sha256').update('x').digest().length),
     32,
@@ -417,7 +420,7 @@ test.after(() => {
   socket.close()
 })
 
-test('a logger that reads the clock is pointed to the console', () => {
+test('the error for reading the clock suggests the console instead of a logger', () => {
   assert.throws(() => runGuarded(() => Date.now()), /logger.*console/)
 })
 

@@ -9,14 +9,14 @@ import { commands, incarnation, process as member, type Submitted, view } from '
 import { explain } from '../run/machine-failure.ts'
 import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
 
-const begin = () => ({
+const createInitialState = () => ({
   bytes: new Uint8Array([1, 2, 3]),
   date: new Date(7),
   map: new Map([['a', { at: new Date(7) }]]),
   list: [new Uint8Array(2)],
   plain: { value: 1 },
 })
-type State = ReturnType<typeof begin>
+type State = ReturnType<typeof createInitialState>
 
 const writes: { readonly [name: string]: (state: State, context: Context) => void } = {
   index({ bytes }) {
@@ -37,7 +37,7 @@ const writes: { readonly [name: string]: (state: State, context: Context) => voi
 const machine = defineMachine({
   name: 'scribe',
   version: 1,
-  initial: begin,
+  initial: createInitialState,
   reducers: {
     write(state, name: string, context) {
       writes[name]?.(state as State, context)
@@ -79,43 +79,42 @@ const machine = defineMachine({
   },
 })
 
-function scribe(guard = true): ReplicatedState<StateOf<typeof machine>> {
+function startScribe(guard = true): ReplicatedState<StateOf<typeof machine>> {
   const replicated = new ReplicatedState(machine, { guard })
   replicated.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
   return replicated
 }
 
 /** Returns which command failed, and why. */
-function failure(...sent: readonly Submitted[]): string {
-  const replicated = scribe()
+function describeFailure(...sent: readonly Submitted[]): string {
+  const replicated = startScribe()
 
-  const message = failureIn(replicated.apply(2, commands(sent), incarnation(1)))
-
-  assert.equal(replicated.state, begin(), 'the state must not change')
+  const message = formatFailures(replicated.apply(2, commands(sent), incarnation(1)))
+  assert.equal(replicated.state, createInitialState(), 'the state must not change')
 
   return message
 }
 
-const failureIn = ({ failures }: Applied): string =>
+const formatFailures = ({ failures }: Applied): string =>
   failures.map(({ name, error }) => `${name}: ${explain(error)}`).join()
 
-test('a command that writes into bytes or dates of the state fails, and they are restored', () => {
+test('a command that mutates bytes or dates in the state fails, and the change is undone', () => {
   for (const name of Object.keys(writes)) {
     assert.match(
-      failure(['write', name]),
+      describeFailure(['write', name]),
       /^write: A (Date|Uint8Array) of the state was written into, .*Put a new one in its place/,
       name,
     )
   }
 })
 
-test('a write into bytes is noticed even if its command throws a Rejection, or is not the first in its log entry', () => {
-  assert.match(failure(['writeAndReject']), /^writeAndReject: .*of the state was written into/)
-  assert.match(failure(['read'], ['read'], ['write', 'index']), /^write: .*was written into/)
+test('mutated bytes are detected even if the command throws a Rejection or is not the first in its log entry', () => {
+  assert.match(describeFailure(['writeAndReject']), /^writeAndReject: .*of the state was written into/)
+  assert.match(describeFailure(['read'], ['read'], ['write', 'index']), /^write: .*was written into/)
 })
 
-test('a reducer can write into its input and into what it has made', () => {
-  const replicated = scribe()
+test('a reducer can mutate its input and the values that it created', () => {
+  const replicated = startScribe()
 
   replicated.apply(
     2,
@@ -127,22 +126,22 @@ test('a reducer can write into its input and into what it has made', () => {
   assert.is(replicated.state.date.getTime(), 9)
 
   const later = commands([['write', 'index']], { first: 4 })
-  assert.match(failureIn(replicated.apply(3, later, incarnation(1))), /was written into/)
+  assert.match(formatFailures(replicated.apply(3, later, incarnation(1))), /was written into/)
 })
 
-test('writes into dates of a restored state are noticed', () => {
-  const state = scribe()
+test('mutated dates are detected in a restored state', () => {
+  const replicated = startScribe()
 
-  state.restore(scribe().snapshot())
+  replicated.restore(startScribe().snapshot())
 
   assert.match(
-    failureIn(state.apply(2, commands([['write', 'date']]), incarnation(1))),
+    formatFailures(replicated.apply(2, commands([['write', 'date']]), incarnation(1))),
     /A Date of the state/,
   )
 })
 
-test('without the guard, writes are not noticed', () => {
-  const replicated = scribe(false)
+test('without the guard, mutations are not detected', () => {
+  const replicated = startScribe(false)
 
   replicated.apply(2, commands([['write', 'index']]), incarnation(1))
 
@@ -151,18 +150,20 @@ test('without the guard, writes are not noticed', () => {
 
 test('the error about a frozen object says what a reducer can change', () => {
   for (const command of ['changeFrozen', 'changeFrozenMap', 'origin', 'revision', 'random']) {
-    assert.match(failure([command]), new RegExp(`^${command}: .*may change the draft`))
+    assert.match(describeFailure([command]), new RegExp(`^${command}: .*may change the draft`))
   }
-  assert.not.match(failure(['throwOther']), /draft/)
+  assert.not.match(describeFailure(['throwOther']), /draft/)
 })
 
 test('onMembership cannot change the list of members', () => {
   const both = view({ participants: [member(1), member(2)] })
+  const replicated = startScribe()
 
-  const state = scribe()
-
-  assert.match(failureIn(state.apply(2, both, incarnation(1))), /^onMembership: .*may change the draft/)
-  assert.is(state.members.length, 2)
+  assert.match(
+    formatFailures(replicated.apply(2, both, incarnation(1))),
+    /^onMembership: .*may change the draft/,
+  )
+  assert.is(replicated.members.length, 2)
 })
 
 test.run()

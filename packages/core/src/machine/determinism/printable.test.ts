@@ -30,7 +30,6 @@ const takeOutput = (): string => `${output.read()}`.replace(/^ +at .*\n|[\d.]+m?
 function printInReducer(print: (state: State) => void): string {
   const reducers = { print: (state: unknown) => print(state as State) }
   const replicated = new ReplicatedState(defineMachine({ name: 'printer', version: 1, initial, reducers }))
-
   replicated.apply(1, view({ participants: [member(1)] }), incarnation(1))
 
   equal(replicated.apply(2, commands([['print', null]]), incarnation(1)).failures, [])
@@ -42,14 +41,16 @@ const leadingArguments: Record<string, unknown[]> = { assert: [false, 'text'], t
 const printsNoValues = /^(time|timeEnd|count|countReset|clear|groupEnd)$/
 console.time('label')
 
-for (const method of Object.keys(Console.prototype).filter((each) => !printsNoValues.test(each))) {
-  test(`console.${method} prints drafts like plain values, also inside other values`, () => {
+for (const method of Object.keys(Console.prototype).filter((name) => !printsNoValues.test(name))) {
+  test(`console.${method} prints drafts like plain values, even inside other values`, () => {
     const print = ({ fields }: State): void => {
       fields.list.push({ size: 3 })
       fields.set.add('c')
+
       const cyclic: unknown[] = [fields.list]
       cyclic.push(cyclic)
       const nested = [{ fields }, new Map([[fields.list, fields.map]]), new Set([fields.list]), cyclic]
+
       for (const value of [fields, ...Object.values(fields), ...nested]) {
         console[method as 'log'](...(leadingArguments[method] ?? []), value)
         console.groupEnd()
@@ -57,8 +58,8 @@ for (const method of Object.keys(Console.prototype).filter((each) => !printsNoVa
     }
 
     print(initial())
-
     const expected = takeOutput()
+
     is(printInReducer(print), expected)
   })
 }
@@ -71,6 +72,7 @@ test('the console prints tables, and the draft of a row', () => {
     ({ rows }) => console.table(rows),
     ({ rows }) => rows.update('a', (row) => console.log(row)),
   ]
+
   for (const print of printers) {
     const text = printInReducer((state) => {
       state.rows.set('a', { tags: ['red'] })

@@ -21,20 +21,20 @@ const machine = defineMachine({
   },
 })
 
-function outcomeOf(name: string) {
+function applyCommand(name: string) {
   const replicated = new ReplicatedState(machine)
   replicated.apply(1, view({ participants: [member(1)] }), incarnation(1))
   return replicated.apply(2, commands([[name, 'ann']]), incarnation(1))
 }
 
-test('a reducer that returns a changed copy of the state fails, and the error says what to write', () => {
-  match(`${outcomeOf('arrow').failures[0]?.error}`, /'arrow' returned a changed copy .* state\.count = /)
-  match(`${outcomeOf('method').failures[0]?.error}`, /state\.names = /)
+test('a reducer that returns a changed copy of the state fails, and the error says how to fix it', () => {
+  match(`${applyCommand('arrow').failures[0]?.error}`, /'arrow' returned a changed copy .* state\.count = /)
+  match(`${applyCommand('method').failures[0]?.error}`, /state\.names = /)
 })
 
-test('a result may be a copy of the state, or have the same names', () => {
+test('a reducer may return a copy of the state, or an object with the same keys', () => {
   for (const name of ['copy', 'sizes']) {
-    const { outcomes, failures } = outcomeOf(name)
+    const { outcomes, failures } = applyCommand(name)
     equal(failures, [])
     is(outcomes[0]?.type, 'result')
   }

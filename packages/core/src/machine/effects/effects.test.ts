@@ -89,8 +89,9 @@ class Group extends TestGroup<StateOf<typeof machine>> {
 
   /** Offers to perform `run`, `print` and `copy`, one of each at a time. */
   offerAll(...nodeids: number[]): void {
-    const one = { concurrency: 1, attemptsIfLost: 3 }
-    for (const nodeid of nodeids) this.#offer(nodeid, { run: one, print: one, copy: one })
+    const oneAtATime = { concurrency: 1, attemptsIfLost: 3 }
+    for (const nodeid of nodeids)
+      this.#offer(nodeid, { run: oneAtATime, print: oneAtATime, copy: oneAtATime })
   }
 
   #offer(nodeid: number, effects: Offer['effects'], labels: readonly string[] = []): void {
@@ -121,7 +122,6 @@ class Group extends TestGroup<StateOf<typeof machine>> {
 
   override apply(body: EntryBody, own?: number): Applied {
     const applied = super.apply(body, own)
-
     this.checkSnapshot()
 
     const { nextTimerMs } = this.replicated
@@ -160,7 +160,7 @@ test('an effect whose key is in use does not start', () => {
   )
 })
 
-test('an effect goes to the worker with the fewest effects, and waits while none has room', () => {
+test('an effect goes to the least busy worker, and waits while all workers are full', () => {
   const group = new Group()
 
   group.offer(3, 1)
@@ -225,33 +225,34 @@ test('the next attempt goes to another worker if possible', () => {
   group.offer(2)
   group.offer(3, 2)
   group.submit(1, 'run', 'a')
+
   for (const nodeid of [2, 3, 2]) {
     assert.is(group.effect('a').worker, nodeid)
     group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
   }
 })
 
-test('an effect tries every node before it returns to one, even if that one is less busy', () => {
+test('an effect is tried on every node before any node gets it again, even a less busy one', () => {
   const group = new Group()
   group.offer(3, 2)
   group.submit(1, 'run', 'long')
   group.offer(1)
   group.offer(2)
   group.submit(1, 'run', 'a')
+
   for (const nodeid of [1, 2, 3, 1, 2]) {
     assert.is(group.effect('a').worker, nodeid)
     group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
   }
 })
 
-test('idle workers take turns, also if one of them has an endless effect of another name', () => {
+test('idle workers are used round-robin, even if one is running an endless effect of another kind', () => {
   const group = new Group()
   group.offerAll(1, 2, 3)
   group.submit(1, 'print', 'endless')
 
   for (const nodeid of [2, 3, 1, 2, 3, 1]) {
     group.submit(1, 'run', 'a')
-
     assert.is(group.effect('a').worker, nodeid)
 
     group.settle(group.effect('a'), done(1))
@@ -259,9 +260,8 @@ test('idle workers take turns, also if one of them has an endless effect of anot
   }
 })
 
-test('an effect goes to a node that it avoids only if it avoids all, and then to the first of them', () => {
+test('an avoided node is used only if all nodes are avoided, and then the first one listed is chosen', () => {
   const group = new Group()
-
   group.offerAll(1, 2, 3)
 
   for (const [nodeid, ...avoid] of [
@@ -370,7 +370,7 @@ test('an idle worker does not have to renew its lease', () => {
   assert.is(group.replicated.nextTimerMs, group.timeMs + leaseMs)
 })
 
-test('an effect ends with the outcome `lost` if its last attempt is lost', () => {
+test('an effect has the outcome `lost` if its last attempt is lost', () => {
   const group = new Group()
 
   group.offer(2, 1, 2)
@@ -388,6 +388,7 @@ test('an attempt does not count if its worker gives the effect back', () => {
   group.offer(2, 1, 1)
   group.offer(3, 1, 1)
   group.submit(1, 'run', 'a')
+
   for (const nodeid of [2, 3, 2]) {
     assert.equal([group.effect('a').worker, group.effect('a').attempt], [nodeid, 1])
     group.settle(group.effect('a'), null)
@@ -413,7 +414,7 @@ test('a worker that leaves keeps its effects until its lease expires, and gets n
   assert.equal(group.workers(), { a: null, b: null })
 })
 
-test('a stopped effect ends at once if it waits, and otherwise when its worker has reported', () => {
+test('a stopped effect finishes immediately if it is waiting, and otherwise when its worker reports', () => {
   const group = new Group()
 
   group.submit(1, 'run', 'a')
@@ -444,7 +445,7 @@ test('`done` can start an effect with the same key', () => {
   assert.equal([group.outcomes, group.workers()], [['again 1', 'the last time 2'], {}])
 })
 
-test('`done` can stop a waiting effect, but not one that has already ended', () => {
+test('`done` can stop a waiting effect, but not one that has already finished', () => {
   const group = new Group()
 
   group.offer(2, 2, 1)
@@ -484,7 +485,7 @@ test('a failed command changes no effects', () => {
   assert.equal(group.workers(), { b: 2 })
 })
 
-test('leadership is an effect that never ends, and moves when its worker gives it up', () => {
+test('leadership is an effect that never finishes, and moves to another worker when the leader resigns', () => {
   const group = new Group()
   const offer: Offer = {
     leaseMs,

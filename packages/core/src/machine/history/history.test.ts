@@ -60,7 +60,7 @@ const firstShop = defineMachine({
 const shop = defineMachine({ ...firstShop.definition, version: 2, previous: firstShop })
 
 /** A replicated state with a history, to which process 1 sends commands. */
-class Recorded<M extends Machine> extends TestGroup {
+class RecordingGroup<M extends Machine> extends TestGroup {
   readonly log: HistoryLog
   readonly history: History<StateOf<M>>
   timeMs = 1000
@@ -87,13 +87,13 @@ class Recorded<M extends Machine> extends TestGroup {
   }
 }
 
-const described = (records: readonly HistoryRecord[]): unknown[] =>
+const summarize = (records: readonly HistoryRecord[]): unknown[] =>
   records.map(({ kind, name, input, outcome }) => [kind, name, input, outcome])
 
 test('the record of a command has its input, the process that submitted it, and its outcome', () => {
-  const recorded = new Recorded(shop)
+  const group = new RecordingGroup(shop)
 
-  recorded.submit(
+  group.submit(
     ['put', { item: 'nail', count: 5 }],
     ['put', { item: 'nail', count: -1 }],
     ['crash'],
@@ -101,7 +101,7 @@ test('the record of a command has its input, the process that submitted it, and 
   )
 
   const data = { count: -1 }
-  equal(described(recorded.records), [
+  equal(summarize(group.records), [
     ['command', 'put', { item: 'nail', count: 5 }, { status: 'done', result: { size: 1 } }],
     [
       'command',
@@ -114,48 +114,48 @@ test('the record of a command has its input, the process that submitted it, and 
   ])
 
   const { nodeid, pid, incarnation } = process(1)
-  for (const { origin, part } of recorded.records) equal([origin, part], [{ nodeid, pid, incarnation }, null])
+  for (const { origin, part } of group.records) equal([origin, part], [{ nodeid, pid, incarnation }, null])
 })
 
 test('commands are copied, so that the message or file that contained them does not stay in memory', () => {
-  const recorded = new Recorded(shop)
+  const group = new RecordingGroup(shop)
   const body = commands([['write', 'hello']])
 
-  recorded.apply(body)
+  group.apply(body)
   body.commands.fill(0)
 
-  is(recorded.records[0]?.input, 'hello')
+  is(group.records[0]?.input, 'hello')
 })
 
-test('timers that ran and outcomes of effects are recorded, but commands of Quorate itself are not', () => {
-  const recorded = new Recorded(shop)
+test('fired timers and effect outcomes are recorded, but built-in commands are not', () => {
+  const group = new RecordingGroup(shop)
 
-  recorded.submit(['expire', ['nail', 'glue']], ['order', 'paint'])
-  recorded.apply(tick(recorded.timeMs + 20))
-  equal(described(recorded.records), [
+  group.submit(['expire', ['nail', 'glue']], ['order', 'paint'])
+  group.apply(tick(group.timeMs + 20))
+  equal(summarize(group.records), [
     ['timer', 'expire', 'nail', { status: 'done', result: undefined }],
     ['timer', 'expire', 'glue', { status: 'failed', error: 'it sticks' }],
   ])
 
-  const last = recorded.replicated.index
-  recorded.submit([
+  const last = group.replicated.index
+  group.submit([
     '$offer',
     { leaseMs: 1000, effects: { order: { concurrency: 1, attemptsIfLost: 1 } }, labels: new Set() },
   ])
-  is(recorded.indexes[0], last)
-  is(recorded.history.last, last + 1)
+  is(group.indexes[0], last)
+  is(group.history.last, last + 1)
 
-  const token = recorded.replicated.effects.get('paint')?.token
+  const token = group.replicated.effects.get('paint')?.token
   const outcome = { status: 'done', result: 3 }
-  recorded.submit(['$settle', { key: 'paint', token, outcome, retryAfterMs: null }])
-  equal(described(recorded.records), [
+  group.submit(['$settle', { key: 'paint', token, outcome, retryAfterMs: null }])
+  equal(summarize(group.records), [
     ['effect', 'order', ['paint', outcome], { status: 'done', result: undefined }],
   ])
-  is(recorded.history.at(recorded.history.last)?.stock.get('paint'), 3)
+  is(group.history.at(group.history.last)?.stock.get('paint'), 3)
 })
 
 test('a timer that another one cancels in the same entry is not recorded', () => {
-  const recorded = new Recorded(
+  const group = new RecordingGroup(
     defineMachine({
       name: 'race',
       version: 1,
@@ -170,26 +170,26 @@ test('a timer that another one cancels in the same entry is not recorded', () =>
     }),
   )
 
-  recorded.submit(['race'])
-  recorded.apply(tick(recorded.timeMs + 20))
+  group.submit(['race'])
+  group.apply(tick(group.timeMs + 20))
 
   equal(
-    recorded.records.map(({ input }) => input),
+    group.records.map(({ input }) => input),
     ['b'],
   )
 })
 
 test('membership changes and upgrades are recorded', () => {
-  const recorded = new Recorded(shop)
+  const group = new RecordingGroup(shop)
 
-  const [first] = recorded.records
-  equal([...recorded.history.entries()].at(-1)?.records, [])
+  const [first] = group.records
+  equal([...group.history.entries()].at(-1)?.records, [])
   is(first?.kind, 'membership')
   equal(first?.outcome, { status: 'done', result: undefined })
 
-  recorded.apply(view({ participants: [process(1), process(2)], version: 2 }))
-  const [upgrade, membership] = recorded.records as [HistoryRecord, HistoryRecord]
-  equal(described([upgrade]), [
+  group.apply(view({ participants: [process(1), process(2)], version: 2 }))
+  const [upgrade, membership] = group.records as [HistoryRecord, HistoryRecord]
+  equal(summarize([upgrade]), [
     ['upgrade', 'migrate', { from: 1, to: 2 }, { status: 'done', result: undefined }],
   ])
   is((membership.input as MembershipChange).joined[0]?.nodeid, 2)
@@ -206,42 +206,42 @@ test('a part of a combined machine has its own records and states', () => {
   })
 
   const all = combine({ name: 'all', version: 1, parts: { shop, counter } })
-  const recorded = new Recorded(all)
+  const group = new RecordingGroup(all)
 
-  recorded.submit(['counter/add', 2], ['shop/write', 'hello'])
+  group.submit(['counter/add', 2], ['shop/write', 'hello'])
   equal(
-    recorded.records.map(({ part, name }) => [part, name]),
+    group.records.map(({ part, name }) => [part, name]),
     [
       ['counter', 'add'],
       ['shop', 'write'],
     ],
   )
 
-  const ofCounter = new History(recorded.log, new MachineView(all, counter, 'counter'))
-  const [entry] = ofCounter.entries()
+  const counterHistory = new History(group.log, new MachineView(all, counter, 'counter'))
+  const [entry] = counterHistory.entries()
   equal(entry?.state, { value: 2 })
   equal(
     entry?.records.map(({ name }) => name),
     ['add'],
   )
 
-  recorded.apply(view({ participants: [process(1), process(2)] }))
-  const [membership] = [...ofCounter.entries()][0]?.records ?? []
+  group.apply(view({ participants: [process(1), process(2)] }))
+  const [membership] = [...counterHistory.entries()][0]?.records ?? []
   equal([membership?.kind, membership?.part], ['membership', null])
   equal(membership?.outcome, { status: 'failed', error: 'two is a crowd' })
 })
 
-test('`changes` returns the entries that changed a value, the newest first', async () => {
-  const recorded = new Recorded(shop)
+test('`changes` returns the entries that changed a value, newest first', async () => {
+  const group = new RecordingGroup(shop)
 
   for (const count of [1, 2]) {
-    recorded.submit(['put', { item: 'nail', count }])
-    recorded.submit(['put', { item: 'glue', count }])
+    group.submit(['put', { item: 'nail', count }])
+    group.submit(['put', { item: 'glue', count }])
   }
 
-  const found = async (from?: number): Promise<unknown[]> => {
+  const collectChanges = async (from?: number): Promise<unknown[]> => {
     const changes: unknown[] = []
-    for await (const { entry, before, after } of recorded.history.changes(
+    for await (const { entry, before, after } of group.history.changes(
       ({ stock }) => stock.get('nail'),
       from,
     )) {
@@ -251,63 +251,63 @@ test('`changes` returns the entries that changed a value, the newest first', asy
     return changes
   }
 
-  equal(await found(), [
+  equal(await collectChanges(), [
     [4, 1, 2],
     [2, undefined, 1],
   ])
-  equal(await found(4), [[2, undefined, 1]])
+  equal(await collectChanges(4), [[2, undefined, 1]])
 })
 
 test('only the last entries are kept, and `at` also returns the state after an entry that did nothing', () => {
-  const recorded = new Recorded(shop, { entriesMax: 8 })
+  const group = new RecordingGroup(shop, { entriesMax: 8 })
 
   for (let count = 1; count <= 20; count++) {
-    recorded.submit(['put', { item: 'nail', count }])
-    recorded.apply(tick(recorded.timeMs))
+    group.submit(['put', { item: 'nail', count }])
+    group.apply(tick(group.timeMs))
   }
 
-  equal(recorded.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
-  equal([recorded.history.first, recorded.history.last], [26, 41])
+  equal(group.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
+  equal([group.history.first, group.history.last], [26, 41])
 
-  const nails = [25, 26, 27, 28, 41, 42].map((index) => recorded.history.at(index)?.stock.get('nail'))
+  const nails = [25, 26, 27, 28, 41, 42].map((index) => group.history.at(index)?.stock.get('nail'))
   equal(nails, [undefined, 13, 13, 14, 20, undefined])
 })
 
 test('a result can be a Set with an object that cannot be converted to a string', () => {
   const give = () => new Set([{ toString: 'text' }])
-  const recorded = new Recorded(
+  const group = new RecordingGroup(
     defineMachine({ name: 'odd', version: 1, initial: () => ({}), reducers: { give } }),
   )
 
-  recorded.submit(['give'])
+  group.submit(['give'])
 
-  equal(described(recorded.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
+  equal(summarize(group.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
 })
 
 /**
  * Returns how many of 100 equal commands a history of 200 kB keeps. First stores `text` as the stock of
  * 'nail' and as the note, so that `touch` changes it and `read` returns it.
  */
-function keptOf(text: string, ...sent: Submitted): number {
-  const recorded = new Recorded(shop, { bytesMax: 200_000 })
-  recorded.submit(['put', { item: 'nail', count: text }], ['write', text])
-  for (let count = 1; count <= 100; count++) recorded.submit(sent)
-  return recorded.indexes.length
+function countRetained(text: string, ...sent: Submitted): number {
+  const group = new RecordingGroup(shop, { bytesMax: 200_000 })
+  group.submit(['put', { item: 'nail', count: text }], ['write', text])
+  for (let count = 1; count <= 100; count++) group.submit(sent)
+  return group.indexes.length
 }
 
-test('large inputs, results and changes of the state shorten the history', () => {
+test('large inputs, results and state changes shorten the history', () => {
   const small = 'x'
   const large = 'x'.repeat(20_000)
 
-  const kept = keptOf(small, 'touch', 'nail')
-  ok(kept > 30 && kept < 100, `${kept} small commands`)
+  const keptSmall = countRetained(small, 'touch', 'nail')
+  ok(keptSmall > 30 && keptSmall < 100, `${keptSmall} small commands`)
 
   for (const [name, input] of [['touch', 'nail'], ['read'], ['write', large]] as const) {
-    const few = keptOf(large, name, input)
-    ok(few > 4 && few < 12, `${few} times ${name}`)
+    const keptLarge = countRetained(large, name, input)
+    ok(keptLarge > 4 && keptLarge < 12, `${keptLarge} times ${name}`)
   }
 
-  is(keptOf('x'.repeat(300_000), 'touch', 'nail'), 1)
+  is(countRetained('x'.repeat(300_000), 'touch', 'nail'), 1)
 })
 
 test.run()

@@ -1,5 +1,5 @@
-// Malformed inputs of Quorate's own commands. No replica submits them, but every process that Corosync admits
-// can.
+// Built-in commands with malformed input. A replica never submits these, but any process that Corosync admits
+// could.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,7 +9,7 @@ import type { Effect } from '../effects/effects.ts'
 import { commands, process, tick, view } from '../machine.test-support.ts'
 import { TestGroup } from '../test-group.test-support.ts'
 
-const test = suite('forged commands of Quorate itself')
+const test = suite('forged built-in commands')
 
 const machine = defineMachine({
   name: 'forged',
@@ -64,9 +64,9 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
   const group = new Group()
   const before = group.quorateState
 
-  for (const [place, input] of [null, undefined, 5, 'text', ...inputs].entries()) {
+  for (const [index, input] of [null, undefined, 5, 'text', ...inputs].entries()) {
     group.submit(name, input)
-    assert.equal(group.quorateState, before, `input ${place}`)
+    assert.equal(group.quorateState, before, `input ${index}`)
   }
 
   // The lease expires, and the effect that was waiting is performed.
@@ -78,19 +78,19 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
 }
 
 test('a malformed offer changes nothing', () => {
-  const many = Array.from({ length: 1_000 }, (_, label) => `${label}`)
+  const manyLabels = Array.from({ length: 1_000 }, (_, label) => `${label}`)
+
   assertIgnored('$offer', [
     ...withEach(offer, 'leaseMs', nonsense),
     ...withEach(offer, 'effects', [null, { run: null }, { $other: run }]),
     ...withEach(run, 'concurrency', nonsense).map((run) => ({ ...offer, effects: { run } })),
     ...withEach(run, 'attemptsIfLost', [Number.NaN, '1', {}]).map((run) => ({ ...offer, effects: { run } })),
-    ...withEach(offer, 'labels', [undefined, null, {}, ['a'], new Set([5]), new Set(many)]),
+    ...withEach(offer, 'labels', [undefined, null, {}, ['a'], new Set([5]), new Set(manyLabels)]),
   ])
 })
 
-test('a malformed change of the metadata changes nothing', () => {
+test('a malformed metadata update changes nothing', () => {
   const change = { key: 'owner', before: null, after: '"ann"' }
-
   const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`
 
   assertIgnored('$metadata', [
@@ -100,7 +100,7 @@ test('a malformed change of the metadata changes nothing', () => {
   ])
 })
 
-test('a change of the metadata is applied once, although a later command of its entry fails', () => {
+test('a metadata update is applied once, even if a later command in its entry fails', () => {
   const { replicated } = new Group()
   const change = { key: 'owner', before: null, after: '"ann"' }
   const body = commands(
@@ -119,7 +119,6 @@ test('a change of the metadata is applied once, although a later command of its 
 test('a malformed report about an effect changes nothing', () => {
   const { token } = new Group().replicated.effects.get('performed') as Effect
   const settlement = { key: 'performed', token, outcome: { status: 'timed-out' }, retryAfterMs: 1000 }
-
   const notNull = nonsense.filter((value) => value !== null)
 
   assertIgnored('$settle', [
@@ -129,9 +128,8 @@ test('a malformed report about an effect changes nothing', () => {
   ])
 })
 
-test('a malformed report about a process, or order to drain, changes nothing', () => {
+test('a malformed process report or drain request changes nothing', () => {
   const report = { failureDetectionMs: 8_000, isStopping: false, stateBytesMax: null }
-
   const times = nonsense.filter((value) => value !== 1e15)
   assertIgnored('$report', [
     ...withEach(report, 'failureDetectionMs', times),
@@ -154,16 +152,20 @@ test('no report makes a lease last longer than an hour', () => {
   assert.is(group.replicated.effects.nodes.leaseMs, 3_600_000)
 })
 
-test('malformed times of a cron expression change nothing', () => {
+test('malformed cron times change nothing', () => {
   const [timer] = new Group().replicated.cronSearches(1)
-  const found = { key: 'alarm', sequence: timer?.sequence, searchedMs: timer?.cron?.searchedMs, times: [] }
+  const searchResult = {
+    key: 'alarm',
+    sequence: timer?.sequence,
+    searchedMs: timer?.cron?.searchedMs,
+    times: [],
+  }
   const times = nonsense.filter((value) => value !== 1e15).map((value) => [value])
-
-  const many = Array.from({ length: 1_000 }, (_, place) => 1e12 + place)
+  const manyTimes = Array.from({ length: 1_000 }, (_, index) => 1e12 + index)
 
   assertIgnored(
     '$cron',
-    withEach(found, 'times', [null, 5, 'soon', ...times, [1e16], many]).map((each) => [each]),
+    withEach(searchResult, 'times', [null, 5, 'soon', ...times, [1e16], manyTimes]).map((result) => [result]),
   )
 })
 

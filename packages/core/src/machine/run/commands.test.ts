@@ -6,8 +6,12 @@ import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { encodeAll } from '../data/encode.ts'
 import { CommandBatch, commandsOf, encodeCommand, isReadable } from './commands.ts'
 
-const three = [encodeCommand('add', 5), encodeCommand('put', { key: 'k' }), encodeCommand('reset', undefined)]
-const bytes = Buffer.concat(three)
+const encodedCommands = [
+  encodeCommand('add', 5),
+  encodeCommand('put', { key: 'k' }),
+  encodeCommand('reset', undefined),
+]
+const bytes = Buffer.concat(encodedCommands)
 
 test('commands can be read in any order, each time with a new copy of the input', () => {
   const batch = new CommandBatch(bytes, 3)
@@ -35,7 +39,7 @@ test('a batch can be a range of the commands that were sent', () => {
   assert.equal([batch.count, batch.name], [1, 'put'])
 })
 
-test('a batch is refused if its bytes do not hold the given number of commands', () => {
+test('a batch is rejected if its bytes do not hold the declared number of commands', () => {
   for (const [damaged, count] of [
     [bytes, 2],
     [bytes, 4],
@@ -45,7 +49,7 @@ test('a batch is refused if its bytes do not hold the given number of commands',
   }
 })
 
-test('a command without a name is refused', () => {
+test('a command without a name is rejected', () => {
   const batch = new CommandBatch(new Uint8Array(4), 1)
   assert.throws(
     () => batch.prepare(0),
@@ -53,7 +57,7 @@ test('a command without a name is refused', () => {
   )
 })
 
-test('an input that cannot be sent causes an error with the command and the wrong part of the input', () => {
+test('the error for an unserializable input names the command and the offending value', () => {
   try {
     encodeCommand('add', { by: [() => 1] })
     assert.unreachable()
@@ -67,9 +71,9 @@ test('an input that cannot be sent causes an error with the command and the wron
 })
 
 const inputs = [undefined, 5, 'text', { key: [1, 2n, new Map([['a', new Date(0)]])] }, -(2n ** 70n)]
-const sent = Buffer.concat(inputs.map((input, place) => encodeCommand(`command${place}`, input)))
+const sent = Buffer.concat(inputs.map((input, index) => encodeCommand(`command${index}`, input)))
 
-const bodyOf = (commands: Uint8Array, count: number): CommandsBody =>
+const createBody = (commands: Uint8Array, count: number): CommandsBody =>
   ({ type: 'commands', commands, count }) as CommandsBody
 
 /** Returns whether the machine can read the commands when it applies their entry. */
@@ -82,47 +86,48 @@ function canBeRead(body: CommandsBody): boolean {
 }
 
 /** Encodes one command with these values instead of a name and an input. */
-function framed(...values: readonly unknown[]): Uint8Array {
+function frameValues(...values: readonly unknown[]): Uint8Array {
   const bytes = encodeAll(values, 4)
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, bytes.length - 4, true)
   return bytes
 }
 
 test('isReadable accepts the commands that submit encodes', () => {
-  assert.ok(isReadable(bodyOf(sent, inputs.length)))
-  assert.ok(isReadable(bodyOf(framed('name', 5, [1], 6, [2, 3]), 1)))
+  assert.ok(isReadable(createBody(sent, inputs.length)))
+  assert.ok(isReadable(createBody(frameValues('name', 5, [1], 6, [2, 3]), 1)))
 })
 
-test('isReadable refuses damaged commands and wrong counts', () => {
-  const refused: readonly [Uint8Array, number][] = [
+test('isReadable rejects damaged commands and wrong counts', () => {
+  const unreadable: readonly [Uint8Array, number][] = [
     [Uint8Array.of(1, 2, 3), 1],
     [sent, inputs.length - 1],
     [sent, inputs.length + 1],
     [sent.subarray(0, -1), inputs.length],
-    [framed(), 1],
-    [framed('name'), 1],
-    [framed('name', 1, 2), 1],
-    [framed(7, 'a number is not a name'), 1],
+    [frameValues(), 1],
+    [frameValues('name'), 1],
+    [frameValues('name', 1, 2), 1],
+    [frameValues(7, 'a number is not a name'), 1],
   ]
-  for (const [bytes, count] of refused) assert.not(isReadable(bodyOf(bytes, count)), String(bytes))
+
+  for (const [bytes, count] of unreadable) assert.not(isReadable(createBody(bytes, count)), String(bytes))
 })
 
 test('if isReadable accepts damaged commands, they can be read without an error', () => {
   const choose = choiceFrom(11)
-  const seen = { readable: 0, refused: 0 }
+  const counts = { readable: 0, refused: 0 }
 
   for (let run = 0; run < 20_000; run++) {
     const damaged = Uint8Array.from(sent)
-
     for (let count = choose(3); count >= 0; count--) damaged[choose(damaged.length)] = choose(256)
-    const body = bodyOf(damaged, inputs.length)
+
+    const body = createBody(damaged, inputs.length)
     const readable = isReadable(body)
-    seen[readable ? 'readable' : 'refused'] += 1
+    counts[readable ? 'readable' : 'refused'] += 1
 
     if (readable) assert.ok(canBeRead(body), String(damaged))
   }
 
-  assert.ok(seen.readable > 1000 && seen.refused > 1000, JSON.stringify(seen))
+  assert.ok(counts.readable > 1000 && counts.refused > 1000, JSON.stringify(counts))
 })
 
 test.run()

@@ -1,5 +1,5 @@
-// Calls each method that this version of Node.js has for maps, sets and arrays: in a reducer, and on a plain
-// value.
+// Calls every Map, Set and Array method of this Node.js version, both in a reducer and on a plain value, and
+// compares the results.
 
 import { deepStrictEqual } from 'node:assert'
 import { serialize } from 'node:v8'
@@ -24,7 +24,7 @@ const sample = () => ({
 type Sample = ReturnType<typeof sample>
 type Use = (value: Sample) => unknown
 
-/** Each method gets all of these. Those that it rejects on a plain value are left out. */
+/** Each method is called with all of these, except for the arguments that it rejects on a plain value. */
 const argumentLists: readonly ((value: Sample) => unknown[])[] = [
   () => [],
   () => ['a'],
@@ -35,12 +35,12 @@ const argumentLists: readonly ((value: Sample) => unknown[])[] = [
   () => [new Set(['a'])],
   ({ other }) => [other],
   ({ map }) => [map],
-  () => [(each: unknown) => each !== 'a'],
+  () => [(item: unknown) => item !== 'a'],
   () => ['z', () => 7],
 ]
 
-/** Returns the result of `use`, and what it has made of the value; or the explanation of its failure. */
-function inReducer(use: Use, place: 'state' | 'table'): unknown {
+/** Runs `use` in a reducer. Returns its result and the updated value, or the error message if it fails. */
+function runInReducer(use: Use, location: 'state' | 'table'): unknown {
   const machine = defineMachine({
     name: 'drafts',
     version: 1,
@@ -53,7 +53,8 @@ function inReducer(use: Use, place: 'state' | 'table'): unknown {
         const change = (row: typeof state.row): void => {
           row.result = use(row.value)
         }
-        if (place === 'state') return change(state.row)
+        if (location === 'state') return change(state.row)
+
         state.rows.set('key', state.row)
         state.rows.update('key', change)
       },
@@ -65,11 +66,12 @@ function inReducer(use: Use, place: 'state' | 'table'): unknown {
   replicated.apply(1, view({ participants: [member(1)], guard: false }), incarnation(1))
   const [outcome] = replicated.apply(2, commands([['use']]), incarnation(1)).outcomes
   if (outcome?.type === 'failed') return explain(outcome.failure?.error)
+
   const { row, rows } = replicated.state
-  return place === 'state' ? row : rows.get('key')
+  return location === 'state' ? row : rows.get('key')
 }
 
-function onPlain(use: Use): object | null {
+function runOnPlainValue(use: Use): object | null {
   const value = sample()
   try {
     // The copy fails if a callback has become part of the value.
@@ -93,24 +95,23 @@ for (const kind of ['set', 'map', 'array'] as const) {
     name !== 'constructor' && typeof Object.getOwnPropertyDescriptor(prototype, name)?.value === 'function'
 
   for (const name of Reflect.ownKeys(prototype).filter(isMethod)) {
-    test(`${kind}.${String(name)} works as on a plain value, or says that it cannot`, () => {
+    test(`${kind}.${String(name)} behaves as it does on a plain value, or fails with advice`, () => {
       const uses = argumentLists.map(
-        (list): Use =>
+        (createArguments): Use =>
           (value) => {
-            const result = Reflect.get(value[kind], name).apply(value[kind], list(value))
+            const result = Reflect.get(value[kind], name).apply(value[kind], createArguments(value))
             return typeof result?.next === 'function' ? [...result] : result
           },
       )
 
-      const valid = uses.filter((use) => onPlain(use) !== null)
-
+      const valid = uses.filter((use) => runOnPlainValue(use) !== null)
       ok(valid.length > 0, 'Add arguments that this method accepts')
 
       for (const use of valid) {
-        for (const place of ['state', 'table'] as const) {
-          const found = inReducer(use, place)
-          if (typeof found === 'string') match(found, advice[String(name)] ?? 'no failure', found)
-          else deepStrictEqual(found, onPlain(use))
+        for (const location of ['state', 'table'] as const) {
+          const actual = runInReducer(use, location)
+          if (typeof actual === 'string') match(actual, advice[String(name)] ?? 'no failure', actual)
+          else deepStrictEqual(actual, runOnPlainValue(use))
         }
       }
     })
@@ -118,14 +119,14 @@ for (const kind of ['set', 'map', 'array'] as const) {
 
   for (const copy of [structuredClone, serialize]) {
     test(`${copy.name} of a ${kind} fails with advice`, () => {
-      for (const place of ['state', 'table'] as const) {
-        match(`${inReducer((value) => copy({ nested: value[kind] }), place)}`, "immer's current()")
+      for (const location of ['state', 'table'] as const) {
+        match(`${runInReducer((value) => copy({ nested: value[kind] }), location)}`, "immer's current()")
       }
     })
   }
 }
 
-test("the application's own drafts are those of immer", () => {
+test("drafts that the application creates keep immer's default behaviour", () => {
   produce(sample(), ({ map, set }) => {
     deepStrictEqual(structuredClone({ map, set }), { map: new Map(), set: new Set() })
     for (const draft of [map, set]) ok(Object.hasOwn(Object.getPrototypeOf(draft), 'has'))

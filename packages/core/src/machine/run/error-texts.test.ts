@@ -1,4 +1,4 @@
-// The text of an error may differ between builds, and between versions of Node.js. It must decide nothing
+// Error messages may differ between builds and between Node.js versions, so no decision may depend on them
 // (R13.8).
 
 import { test } from 'uvu'
@@ -11,10 +11,11 @@ import { testRule } from '../test-rule.test-support.ts'
 import { phases } from './machine-failure.ts'
 
 /** Returns a machine in which each kind of function throws `error`. */
-function throwing(error: Error) {
+function defineThrowingMachine(error: Error) {
   const fail = (): never => {
     throw error
   }
+
   const previous = defineMachine({
     name: 'throwing',
     version: 1,
@@ -39,47 +40,55 @@ function throwing(error: Error) {
 const keyed = (key: number): Submitted => ['$once', ['ann', `${key}`, null, 0, 'fail', undefined]]
 const opening = view({ participants: [process(1)] })
 
-/** Returns the digest, that of a restored snapshot, and the codes of the outcomes after each entry. */
+/** Returns, for each entry, the digest, the digest after a snapshot round trip, and the outcome codes. */
 function play(State: typeof ReplicatedState, error: Error): unknown[] {
-  const replicated = new ReplicatedState(throwing(error))
+  const replicated = new ReplicatedState(defineThrowingMachine(error))
   const filling = Array.from({ length: 12 }, (_, key) => commands([keyed(key)], { first: 3 + key }))
-  const failed = new Set<unknown>(['commands'])
+  const failedPhases = new Set<unknown>(['commands'])
 
   const steps = [opening, commands([['prepare'], ['fail']]), ...filling, tick(1e9)].flatMap((body) => {
     const { outcomes, failures } = replicated.apply(replicated.index + 1, body, incarnation(1))
-    for (const each of [...failures, replicated.tryMigration().failure]) failed.add(each?.phase)
-    const codes = outcomes.map((each) => (each.type === 'rejected' ? each.rejection.code : each.type))
-    const restored = new State(throwing(error))
+    for (const failure of [...failures, replicated.tryMigration().failure]) failedPhases.add(failure?.phase)
+    const codes = outcomes.map((outcome) =>
+      outcome.type === 'rejected' ? outcome.rejection.code : outcome.type,
+    )
+
+    const restored = new State(defineThrowingMachine(error))
     restored.restore(replicated.snapshot())
     return [replicated.digest(), restored.digest(), ...codes]
   })
 
-  assert.equal(failed, new Set(phases))
+  assert.equal(failedPhases, new Set(phases))
   assert.ok(steps.includes('$full'))
 
   return steps
 }
 
-testRule(test, 'no digest and no limit depends on the text of an error', 'digest-with-messages', (State) => {
-  for (const make of [(text: string) => new Error(text), (text: string) => new Rejection('no', text)]) {
-    for (const text of ['', 'Sold out', `x${'😀'.repeat(5000)}`]) {
-      assert.equal(play(State, make(text)), play(State, make('Sold uot')))
+testRule(test, 'digests and limits do not depend on error messages', 'digest-with-messages', (State) => {
+  for (const createError of [
+    (message: string) => new Error(message),
+    (message: string) => new Rejection('no', message),
+  ]) {
+    for (const message of ['', 'Sold out', `x${'😀'.repeat(5000)}`]) {
+      assert.equal(play(State, createError(message)), play(State, createError('Sold uot')))
     }
   }
 })
 
-test('after a snapshot, a session has the whole message, and an idempotency key has its start', () => {
-  const text = 'Sold out. '.repeat(100)
-  const donor = new ReplicatedState(throwing(new Rejection('no', text)))
-
+test('after a snapshot, a session keeps the whole error message, and an idempotency key keeps a prefix', () => {
+  const message = 'Sold out. '.repeat(100)
+  const donor = new ReplicatedState(defineThrowingMachine(new Rejection('no', message)))
   donor.apply(1, opening, incarnation(1))
   donor.apply(2, commands([keyed(1)]), incarnation(1))
-  const joiner = new ReplicatedState(throwing(new Rejection('no')))
+
+  const joiner = new ReplicatedState(defineThrowingMachine(new Rejection('no')))
   joiner.restore(donor.snapshot())
   joiner.apply(3, commands([keyed(1)], { first: 2 }), incarnation(1))
   assert.equal(
-    joiner.storedOutcomes(incarnation(1)).map((each) => each.type === 'rejected' && each.rejection.message),
-    [text, text.slice(0, 400)],
+    joiner
+      .storedOutcomes(incarnation(1))
+      .map((outcome) => outcome.type === 'rejected' && outcome.rejection.message),
+    [message, message.slice(0, 400)],
   )
 
   joiner.apply(4, commands([['fail']], { first: 3, lowest: 3, timeMs: 1e9 }), incarnation(1))

@@ -84,19 +84,19 @@ test('a caller gets the error from its own replica, and a snapshot does not cont
   assert.ok(failed?.type === 'failed')
   assert.match(String(failed.failure?.error), /a bug/)
 
-  const restored = new ReplicatedState(defineMachine({ ...quiet, name: 'ledger' }))
+  const restored = new ReplicatedState(defineMachine({ ...baseDefinition, name: 'ledger' }))
   restored.restore(ledger.replicated.snapshot())
   const stored = restored.storedOutcomes(one)
   assert.equal(stored.at(-1), { type: 'failed', number: 2, failure: null })
   assert.is(restored.digest(), ledger.replicated.digest())
 })
 
-const quiet = { name: 'quiet', version: 1, initial: () => ({ value: 0 }), reducers: {} }
+const baseDefinition = { name: 'quiet', version: 1, initial: () => ({ value: 0 }), reducers: {} }
 
 /** Returns the state after a command that throws `error`. */
 function stateAfterThrowing(error: unknown): ReplicatedState {
   const machine = defineMachine({
-    ...quiet,
+    ...baseDefinition,
     reducers: {
       fail(state) {
         state.value += 1
@@ -106,13 +106,12 @@ function stateAfterThrowing(error: unknown): ReplicatedState {
   })
 
   const state = startedState(machine)
-
   assert.is(state.apply(2, commands([['fail']]), one).outcomes[0]?.type, 'failed')
 
   return state
 }
 
-test('the text of an error is not part of the replicated state', () => {
+test('error messages are not part of the replicated state', () => {
   const states = [new TypeError('x is undefined'), new RangeError('other'), 'text', undefined].map(
     stateAfterThrowing,
   )
@@ -120,14 +119,14 @@ test('the text of an error is not part of the replicated state', () => {
 })
 
 test('an error that merely mentions a failed allocation does not stop the replica', () => {
-  const quotes = new RangeError("There is no size 'Array buffer allocation failed'")
-  for (const error of [quotes, new Error('bad input', { cause: quotes })]) stateAfterThrowing(error)
+  const lookalike = new RangeError("There is no size 'Array buffer allocation failed'")
+  for (const error of [lookalike, new Error('bad input', { cause: lookalike })]) stateAfterThrowing(error)
 })
 
 test('a reducer can throw an error whose properties throw when they are read', () => {
   const { proxy, revoke } = Proxy.revocable({}, {})
   revoke()
-  const secretive = ['message', 'cause'].map((name) =>
+  const unreadable = ['message', 'cause'].map((name) =>
     Object.defineProperty(new Error(), name, {
       get() {
         throw new Error(`no ${name}`)
@@ -135,17 +134,19 @@ test('a reducer can throw an error whose properties throw when they are read', (
     }),
   )
 
-  for (const error of [proxy, ...secretive]) stateAfterThrowing(error)
+  for (const error of [proxy, ...unreadable]) stateAfterThrowing(error)
 })
 
-test('a rejected promise that a reducer returns does not end the process', async () => {
-  const machine = defineMachine({ ...quiet, reducers: { wait: () => Promise.reject(new Error('late')) } })
-
+test('a rejected promise that a reducer returns does not crash the process', async () => {
+  const machine = defineMachine({
+    ...baseDefinition,
+    reducers: { wait: () => Promise.reject(new Error('late')) },
+  })
   const state = startedState(machine)
 
   assert.is(state.apply(2, commands([['wait']]), one).outcomes[0]?.type, 'failed')
 
-  // An unhandled rejection would end this process.
+  // An unhandled rejection would crash this process.
   await new Promise(setImmediate)
 })
 
@@ -178,7 +179,7 @@ test('a snapshot can hold the deepest possible input, and a command fails if it 
 })
 
 test('errors say what a reducer did wrong', () => {
-  const wrong: readonly (readonly [Submitted, RegExp])[] = [
+  const mistakes: readonly (readonly [Submitted, RegExp])[] = [
     [['wait'], /'wait' returned a promise, but reducers must be synchronous/],
     [['give'], /The result of 'give': The value at \.list\[0\] is a function/],
     [
@@ -187,7 +188,8 @@ test('errors say what a reducer did wrong', () => {
     ],
     [['call', { at: Number.NaN, command: 'add' }], /pass \{ afterMs: 1000 \}/],
   ]
-  for (const [sent, message] of wrong) {
+
+  for (const [sent, message] of mistakes) {
     const { failures } = new Ledger().submit(['add', 1], sent)
     assert.match(String(failures[0]?.error), message)
   }
@@ -220,7 +222,10 @@ const nameAndPhase = ({ name, phase }: MachineFailure): string => `${name}, ${ph
 
 test('an exhausted stack undoes the entry and stops the replica', () => {
   const recurse = (): number => 1 + recurse()
-  const machine = defineMachine({ ...quiet, reducers: { add: (state) => (state.value += 1), recurse } })
+  const machine = defineMachine({
+    ...baseDefinition,
+    reducers: { add: (state) => (state.value += 1), recurse },
+  })
   const state = startedState(machine)
   const before = state.snapshot()
 
@@ -231,7 +236,7 @@ test('an exhausted stack undoes the entry and stops the replica', () => {
   assert.equal(state.snapshot(), before)
 })
 
-test('a command without a reducer stops the replica, and the error says which program is needed', () => {
+test('a command without a reducer stops the replica, and the error says which build is needed', () => {
   const error = errorOf(() => new Ledger().submit(['add', 1], ['vanished', 1]))
   assert.is(error.code, 'UnknownReducer')
   assert.match(
@@ -240,7 +245,7 @@ test('a command without a reducer stops the replica, and the error says which pr
   )
 })
 
-test('an entry out of order is refused', () => {
+test('an out-of-order entry is rejected', () => {
   assert.throws(() => new Ledger().replicated.apply(5, tick(1), one), /Entry 5 does not follow 1/)
 })
 
@@ -248,9 +253,9 @@ test('an error in initial() is reported as MachineFailed', () => {
   const initial = (): object => {
     throw new Error('no state')
   }
-  const hopeless = defineMachine({ name: 'hopeless', version: 1, initial, reducers: {} })
+  const broken = defineMachine({ name: 'hopeless', version: 1, initial, reducers: {} })
 
-  const error = errorOf(() => new ReplicatedState(hopeless))
+  const error = errorOf(() => new ReplicatedState(broken))
 
   assert.is(error.code, 'MachineFailed')
   assert.match(error.message, /initial\(\) of machine 'hopeless' failed: no state/)
@@ -266,12 +271,14 @@ const first = defineMachine({
     },
   },
 })
+
 const second = defineMachine({
   ...first.definition,
   version: 2,
   previous: first,
   migrate: ({ value }) => ({ value: 10 * value }),
 })
+
 const migrating = defineMachine({
   ...first.definition,
   version: 3,

@@ -3,22 +3,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { RandomStream } from './random-stream.ts'
 
-function stream(seed: number, index: number, place: number): RandomStream {
+function createStream(seed: number, index: number, position: number): RandomStream {
   const random = new RandomStream()
-  random.seed(seed, index, place)
+  random.seed(seed, index, position)
   return random
 }
 
-test('the random numbers for a given seed, index and place never change', () => {
-  const random = stream(2 ** 52 + 7, 12, 3)
+test('the random numbers for a given seed, index and position never change', () => {
+  const random = createStream(2 ** 52 + 7, 12, 3)
   assert.equal(
     [random.fraction(), random.uuid()],
     [0.27055219734468905, '2256f520-0c0c-895d-97bf-92aa57568942'],
   )
 })
 
-test('another seed, index or place gives other numbers', () => {
-  const places = [
+test('a different seed, index or position produces different numbers', () => {
+  const inputs = [
     [1, 1, 0],
     [1, 1, 1],
     [1, 2, 0],
@@ -27,28 +27,27 @@ test('another seed, index or place gives other numbers', () => {
     [2 ** 32 + 1, 1, 0],
   ] as const
 
-  const ids = places.map(([seed, index, place]) => stream(seed, index, place).uuid())
+  const ids = inputs.map(([seed, index, position]) => createStream(seed, index, position).uuid())
 
-  assert.is(new Set(ids).size, places.length)
+  assert.is(new Set(ids).size, inputs.length)
 })
 
 test('fractions are spread evenly from 0 to 1', () => {
   const tenths = new Array<number>(10).fill(0)
 
   for (let index = 1; index <= 10_000; index++) {
-    const fraction = stream(99, index, 0).fraction()
+    const fraction = createStream(99, index, 0).fraction()
     tenths[Math.floor(fraction * 10)] = (tenths[Math.floor(fraction * 10)] ?? 0) + 1
   }
 
   for (const count of tenths) assert.ok(count > 880 && count < 1120, String(tenths))
 })
 
-unlessSample(test)('ids are UUIDs of version 8, and all are different', () => {
+unlessSample(test)('ids are unique version 8 UUIDs', () => {
   const ids = new Set<string>()
 
   for (let index = 1; index <= 150_000; index++) {
-    const random = stream(5, index, index % 7)
-
+    const random = createStream(5, index, index % 7)
     const id = random.uuid()
 
     if (index % 100 === 0) {

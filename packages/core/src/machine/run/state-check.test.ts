@@ -24,12 +24,12 @@ class Point {
 const circle: Record<string, unknown> = {}
 circle['again'] = circle
 
-const wrong: readonly (readonly [object, RegExp])[] = [
+const invalidStates: readonly (readonly [object, RegExp])[] = [
   [{ a: { b: () => 1 } }, /^state\.a\.b cannot be restored .*it is a function/],
   [{ list: [1, Symbol('x')] }, /^state\.list\[1\] .*a symbol/],
   [{ at: new Point() }, /^state\.at .*an instance of Point/],
   [{ bytes: Buffer.from('a') }, /^state\.bytes .*an instance of Buffer/],
-  // biome-ignore lint/suspicious/noSparseArray: checkState must refuse the hole.
+  // biome-ignore lint/suspicious/noSparseArray: checkState must reject the hole.
   [{ list: [1, , 3] }, /^state\.list .*an array with holes or named properties/],
   [{ list: Object.assign([1], { name: 1 }) }, /^state\.list .*an array with holes or named properties/],
   [{ date: Object.assign(new Date(5), { name: 1 }) }, /^state\.date .*additional properties/],
@@ -46,7 +46,7 @@ const wrong: readonly (readonly [object, RegExp])[] = [
 ]
 
 test('the error names the value that cannot be restored from a snapshot unchanged', () => {
-  for (const [state, message] of wrong) {
+  for (const [state, message] of invalidStates) {
     const error = errorOf(() => checkState(state, {}))
     assert.is(error.code, 'Unserializable')
     assert.match(error.message, message)
@@ -81,15 +81,25 @@ test('only parts that are new since the last state are checked', () => {
   }
 
   checkState({ ...old, list: [...old.list, { a: 2 }] }, old)
-  const message = (state: object) => errorOf(() => checkState(state, old)).message
-  assert.match(message({ ...old, list: [{ a: 1, f: () => 1 }] }), /^state\.list\[0\]\.f /)
-  assert.match(message({ ...old, map: new Map([...old.map, ['b', () => 1]]) }), /^state\.map\.b /)
-  assert.match(message({ ...old, map: new Map([...old.map, [() => 1, 1]]) }), /^state\.map .*is a function/)
-  assert.match(message({ ...old, toString: Object.prototype.toString }), /^state\.toString .*is a function/)
 
-  const holed = [...old.list]
-  delete holed[0]
-  assert.match(message({ ...old, list: holed }), /^state\.list .*named properties\. Remove items with splice/)
+  const captureMessage = (state: object) => errorOf(() => checkState(state, old)).message
+  assert.match(captureMessage({ ...old, list: [{ a: 1, f: () => 1 }] }), /^state\.list\[0\]\.f /)
+  assert.match(captureMessage({ ...old, map: new Map([...old.map, ['b', () => 1]]) }), /^state\.map\.b /)
+  assert.match(
+    captureMessage({ ...old, map: new Map([...old.map, [() => 1, 1]]) }),
+    /^state\.map .*is a function/,
+  )
+  assert.match(
+    captureMessage({ ...old, toString: Object.prototype.toString }),
+    /^state\.toString .*is a function/,
+  )
+
+  const sparse = [...old.list]
+  delete sparse[0]
+  assert.match(
+    captureMessage({ ...old, list: sparse }),
+    /^state\.list .*named properties\. Remove items with splice/,
+  )
 })
 
 interface Hoard {
@@ -113,25 +123,26 @@ const hoarder = defineMachine({
     },
     makePath(state, path: string) {
       state.kept ??= {}
-      let at = state.kept as Record<string, Record<string, never>>
+      let node = state.kept as Record<string, Record<string, never>>
       for (const part of path.split('/')) {
-        at[part] ??= {}
-        at = at[part]
+        node[part] ??= {}
+        node = node[part]
       }
     },
   },
 })
 
-function applied(guard: boolean, ...submitted: Parameters<typeof commands>[0]) {
+function applyCommands(guard: boolean, ...submitted: Parameters<typeof commands>[0]) {
   const replicated = new ReplicatedState(hoarder, { guard })
   replicated.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
+
   const { outcomes, failures } = replicated.apply(2, commands(submitted), incarnation(1))
   return { replicated, outcomes: outcomes.map(({ type }) => type), failures }
 }
 
 test('if a command puts a function into the state, only that command fails, and not the one before it', () => {
   for (const guard of [true, false]) {
-    const { replicated, outcomes, failures } = applied(guard, ['keep', 'number'], ['keep', 'function'])
+    const { replicated, outcomes, failures } = applyCommands(guard, ['keep', 'number'], ['keep', 'function'])
 
     assert.equal(outcomes, ['result', 'failed'])
     assert.match(String(failures[0]?.error), /state\.kept cannot be restored/)
@@ -139,8 +150,8 @@ test('if a command puts a function into the state, only that command fails, and 
   }
 })
 
-test('a command with an index far after the end of an array fails, and snapshots still work', () => {
-  const { replicated, outcomes } = applied(
+test('a command with an index far beyond the end of an array fails, and snapshots still work', () => {
+  const { replicated, outcomes } = applyCommands(
     false,
     ['put', { at: 0, value: 'a' }],
     ['put', { at: 4_000_000_000, value: 'b' }],
@@ -153,10 +164,10 @@ test('a command with an index far after the end of an array fails, and snapshots
   replicated.snapshot()
 })
 
-test('an array with one hole and one named property is refused, although its number of keys equals its length', () => {
+test('an array with one hole and one named property is rejected, although its number of keys equals its length', () => {
   for (const guard of [true, false]) {
     // At first, both commands share one draft. The array then has two keys and the length 2.
-    const { replicated, outcomes } = applied(
+    const { replicated, outcomes } = applyCommands(
       guard,
       ['put', { at: 1, value: 1 }],
       ['put', { at: -1, value: 1 }],
@@ -170,22 +181,24 @@ test('an array with one hole and one named property is refused, although its num
 })
 
 test('a command that puts a part of the state into a frozen object fails, because the part would stay a draft', () => {
-  const { replicated, outcomes } = applied(false, ['makePath', 'a/b'], ['freezePart'])
+  const { replicated, outcomes } = applyCommands(false, ['makePath', 'a/b'], ['freezePart'])
   assert.equal(outcomes, ['result', 'failed'])
   assert.equal(replicated.state, { list: [], kept: { a: { b: {} } } })
 })
 
 test('a command that makes a path with too many parts fails, but does not stop the replica', () => {
   for (const guard of [true, false]) {
-    const { replicated, outcomes } = applied(guard, ['makePath', 'a/b'], ['makePath', 'a/'.repeat(100_000)])
+    const { replicated, outcomes } = applyCommands(
+      guard,
+      ['makePath', 'a/b'],
+      ['makePath', 'a/'.repeat(100_000)],
+    )
     assert.equal(outcomes, ['result', 'failed'])
     assert.equal(replicated.state, { list: [], kept: { a: { b: {} } } })
   }
 })
 
-/**
- * This test fails if `state-check.ts` does not know the internals of a new version of immer.
- */
+// Fails if a new version of immer changes the internals that the draft check relies on.
 test('the next command can use the same draft, unless an object was put into the draft at any depth', () => {
   const draft = createDraft({ n: 1, list: [{ n: 1, deep: { m: 0 as unknown } }] })
 
@@ -208,7 +221,7 @@ test('changes within a Map or a Set put no object into the draft', () => {
   assert.is(canServeAnotherCommand(draft), false)
 })
 
-test('the next command needs a new draft if a part of the old one was put at a second place', () => {
+test('the next command needs a new draft if part of the old draft is referenced twice', () => {
   const draft = createDraft({ all: [{ n: 1 }], last: null as object | null })
 
   draft.last = draft.all[0] ?? null
@@ -216,29 +229,30 @@ test('the next command needs a new draft if a part of the old one was put at a s
   assert.is(canServeAnotherCommand(draft), false)
 })
 
-test('checkDraft refuses a long array with holes, but accepts many new items', () => {
-  const changed = (change: (list: number[]) => void) => {
+test('checkDraft rejects a long array with holes, but accepts many new items', () => {
+  const createChangedDraft = (change: (list: number[]) => void) => {
     const draft = createDraft({ deep: { list: [1] } })
     change(draft.deep.list)
     return draft
   }
 
-  checkDraft(changed((list) => list.push(...Array(20_000).fill(1))))
+  checkDraft(createChangedDraft((list) => list.push(...Array(20_000).fill(1))))
 
-  const far = changed((list) => {
+  const far = createChangedDraft((list) => {
     list[4_000_000_000] = 1
   })
-  const long = changed((list) => {
+  const long = createChangedDraft((list) => {
     list.length = 4_000_000_000
   })
   for (const draft of [far, long]) assert.match(errorOf(() => checkDraft(draft)).message, /with holes/)
 })
 
-test('checkDraft refuses a new object with many holes or too many levels, at any place of the draft', () => {
+test('checkDraft rejects a very sparse or deeply nested value anywhere in the draft', () => {
   const far: number[] = []
   far[4_000_000_000] = 1
   let deep = {}
   for (let level = 0; level < 100_000; level++) deep = { deep }
+
   const initial = {
     object: {} as Record<string, unknown>,
     map: new Map<string, unknown>(),
@@ -261,14 +275,14 @@ test('checkDraft refuses a new object with many holes or too many levels, at any
   }
 })
 
-const unfindable: readonly (() => object)[] = [
+const objectKeyedCollections: readonly (() => object)[] = [
   () => new Set([{ a: 1 }]),
   () => new Set([Object.create(null)]),
   () => new Map([[new Date(5), 1]]),
 ]
 
 test('a replica does not open if initial() returns a state with objects as keys or in a Set', () => {
-  for (const make of unfindable) {
+  for (const make of objectKeyedCollections) {
     const machine = defineMachine({ name: 'm', version: 1, initial: () => ({ kept: make() }), reducers: {} })
 
     const error = errorOf(() => new ReplicatedState(machine))
@@ -278,8 +292,8 @@ test('a replica does not open if initial() returns a state with objects as keys 
   }
 })
 
-test('the trial of a migration fails if the new state has objects as keys or in a Set', () => {
-  for (const make of unfindable) {
+test('a trial migration fails if the new state has objects as keys or in a Set', () => {
+  for (const make of objectKeyedCollections) {
     const state = startedState(
       defineMachine({
         name: 'm',

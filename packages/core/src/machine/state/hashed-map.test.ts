@@ -25,9 +25,9 @@ test('the fingerprint depends on the values, and not on their history', () => {
 test('a fingerprint visits only the changed values', () => {
   let visited = 0
   const map = new HashedMap<Pair>((pair) => [visited++, pair][1])
-
-  for (let place = 0; place < 100; place++) map.put(`${place}`, [`${place}`, 0])
+  for (let index = 0; index < 100; index++) map.put(`${index}`, [`${index}`, 0])
   map.fingerprint()
+
   map.put('7', ['7', 1])
   map.fingerprint()
 

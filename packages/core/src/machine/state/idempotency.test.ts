@@ -1,3 +1,5 @@
+// Idempotency keys. A duplicate is a command that is submitted again with the same key.
+
 import { unlessSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -32,7 +34,7 @@ const till = defineMachine({
   },
 })
 
-interface Key {
+interface KeyOptions {
   readonly client?: string
   readonly notAfterMs?: number | null
   readonly retryOn?: string | null
@@ -43,7 +45,7 @@ const keyed = (
   key: string,
   name: string,
   input = 0,
-  { client = 'ann', notAfterMs = null, retryOn = null, sequence = 0 }: Key = {},
+  { client = 'ann', notAfterMs = null, retryOn = null, sequence = 0 }: KeyOptions = {},
 ) =>
   [
     '$once',
@@ -66,6 +68,7 @@ class Group extends TestGroup<StateOf<typeof till>> {
     const { outcomes } = this.applyCommands(sent, { origin, timeMs })
     return outcomes.map((outcome) => {
       if (outcome.type !== 'rejected') return outcome.type === 'result' ? outcome.result : outcome.type
+
       const rejection = rejectionError(outcome.rejection)
       return rejection === null
         ? [outcome.rejection.code, outcome.rejection.data]
@@ -74,40 +77,38 @@ class Group extends TestGroup<StateOf<typeof till>> {
   }
 }
 
-test('a copy gets the first outcome, through any origin, in the same entry, and after a snapshot', () => {
+test('a duplicate gets the original outcome in the same entry, from another origin, and after a snapshot', () => {
   const group = new Group()
-  const firsts = [keyed('a', 'add', -1), keyed('b', 'crashIfEmpty'), keyed('c', 'add', 5)]
-
+  const originals = [keyed('a', 'add', -1), keyed('b', 'crashIfEmpty'), keyed('c', 'add', 5)]
   const outcomes = [['too-low', { sum: 0 }], 'failed', 5]
-  assert.equal(group.send([...firsts, ...firsts]), [...outcomes, ...outcomes])
-  assert.equal(group.send(firsts, { origin: 2 }), outcomes)
+
+  assert.equal(group.send([...originals, ...originals]), [...outcomes, ...outcomes])
+  assert.equal(group.send(originals, { origin: 2 }), outcomes)
 
   group.restart()
-  assert.equal(group.send(firsts), outcomes)
+  assert.equal(group.send(originals), outcomes)
   assert.is(group.replicated.state.sum, 5)
 })
 
-test('a command that runs again, because a later one of its entry is rejected, is still the first copy', () => {
+test('a command that is re-run because a later one in its entry is rejected does not count as a duplicate', () => {
   const group = new Group()
-
   const sent = [keyed('a', 'add', 1), keyed('a', 'add', 1), ['add', -9], keyed('a', 'add', 1)] as const
 
   assert.equal(group.send(sent), [1, 1, ['too-low', { sum: 1 }], 1])
   assert.is(group.replicated.state.sum, 1)
 })
 
-test('a key belongs to its client and to one command', () => {
+test('a key is scoped to its client, and cannot be reused for a different command', () => {
   const group = new Group()
-
   const reused = 'KeyReused unapplied'
 
   assert.equal(group.send([keyed('nk', 'add', 1), keyed('nk', 'add', 2)]), [1, reused])
   assert.equal(group.send([keyed('nk', 'add', 2), keyed('k', 'add', 1, { client: 'annn' })]), [reused, 2])
 })
 
-test('a key without a deadline is kept for the stated time, and an idle group then drops it', () => {
+test('a key without a deadline is kept for the configured time, and an idle group then drops it', () => {
   const group = new Group()
-  const empty = group.replicated.snapshot().length
+  const emptyBytes = group.replicated.snapshot().length
 
   group.send([keyed('k'.repeat(255), 'add', 1)])
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)], { timeMs: 61_000 }), [1])
@@ -115,14 +116,13 @@ test('a key without a deadline is kept for the stated time, and an idle group th
 
   group.apply(tick(71_000))
   assert.is(group.replicated.nextTimerMs, null)
-  assert.ok(group.replicated.snapshot().length < empty + 100)
+  assert.ok(group.replicated.snapshot().length < emptyBytes + 100)
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)]), [2])
 })
 
-test('with a deadline, no copy is applied as new, however late it comes', () => {
+test('a command with a deadline is never applied twice, however late the duplicate arrives', () => {
   const group = new Group()
   const applied = keyed('a', 'add', 1, { notAfterMs: 5000 })
-
   const lost = keyed('b', 'add', 1, { notAfterMs: 5000 })
 
   assert.equal(group.send([applied], { timeMs: 5000 }), [1])
@@ -134,7 +134,7 @@ test('with a deadline, no copy is applied as new, however late it comes', () => 
   assert.is(group.replicated.state.sum, 1)
 })
 
-test('at its limit, a client gets no new keys, and loses no old ones', () => {
+test('a client at its limit cannot add keys, but keeps its existing ones', () => {
   const group = new Group()
   const send = (key: number, timeMs = 1000) => group.send([keyed(`${key}`, 'add', 1)], { timeMs })[0]
 
@@ -173,23 +173,23 @@ test('the deepest result that a command can have is remembered', () => {
   assert.equal(group.send(sent), [first])
 })
 
-test('a forged key stops no replica', () => {
+test('a forged key does not stop the replica', () => {
   const group = new Group()
 
-  const good = ['ann', 'k', null, 1, 'add', 1]
-  assert.equal(group.send([['$once', [...good, null, Number.NaN]]]), ['failed'])
+  const valid = ['ann', 'k', null, 1, 'add', 1]
+  assert.equal(group.send([['$once', [...valid, null, Number.NaN]]]), ['failed'])
 
-  const forged = [0, 1, 2, 3, 4].flatMap((at) =>
-    [{}, undefined, Number.NaN].map((bad) => good.with(at, bad as never)),
+  const forged = [0, 1, 2, 3, 4].flatMap((index) =>
+    [{}, undefined, Number.NaN].map((bad) => valid.with(index, bad as never)),
   )
-  for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', good], ...forged]) {
+  for (const input of [null, 'text', [], ['ann', 'k', null, 1, '$once', valid], ...forged]) {
     assert.equal(group.send([['$once', input]]), ['failed'])
   }
 
   group.restart()
 })
 
-test('the history shows the first copy as an ordinary command, and no other', () => {
+test('the history shows the original as an ordinary command, and omits duplicates', () => {
   const group = new Group()
 
   group.send([keyed('a', 'add', 2), keyed('a', 'add', 2)])
@@ -202,7 +202,7 @@ test('the history shows the first copy as an ordinary command, and no other', ()
   )
 })
 
-test('a rejection is forgotten only if each copy in its entry has named it in retryOn', () => {
+test('a rejection is forgotten only if every submission in its entry names the code in retryOn', () => {
   const group = new Group()
   const take = (key: string, retryOn: string | null = 'too-low') =>
     keyed(key, 'add', -1, { retryOn, client: key })
@@ -216,7 +216,7 @@ test('a rejection is forgotten only if each copy in its entry has named it in re
   }
 })
 
-const numbered = (sequence: number, by = 1, options: Key = {}) =>
+const numbered = (sequence: number, by = 1, options: KeyOptions = {}) =>
   keyed('id', 'add', by, { sequence, notAfterMs: 5000, ...options })
 const expired = 'CommandExpired unknown'
 
@@ -246,14 +246,13 @@ test('a client id keeps only its last outcome, and its expiry survives a snapsho
   ])
 })
 
-unlessSample(test)('the state does not depend on when a replica has taken digests and snapshots', () => {
+unlessSample(test)('the state does not depend on when a replica takes digests and snapshots', () => {
   const choose = choiceFrom(85)
   const busy = new Group()
   const idle = new Group()
 
   for (let sequence = 1, timeMs = 1000; sequence <= 1000; sequence++, timeMs += choose(2000)) {
     const options = { client: `${choose(20)}`, notAfterMs: timeMs + choose(20_000) }
-
     const sent = [numbered(sequence - choose(2), choose(5) - 2, options)]
 
     assert.equal(idle.send(sent, { timeMs }), busy.send(sent, { timeMs }))
@@ -274,24 +273,29 @@ test('a forgotten rejection does not hide the command before it in its entry', (
   assert.equal(group.send([numbered(1)]), [1])
 })
 
-testRule(test, 'a copy does not run after a later command of its id', 'lower-sequence-runs', (State) => {
-  const group = new Group(State)
-  assert.equal(group.send([numbered(1), numbered(2), numbered(1), numbered(2)]), [1, 2, expired, 2])
-  assert.equal(group.send([numbered(1)]), [expired])
-})
+testRule(
+  test,
+  'a duplicate does not run after a later command with the same id',
+  'lower-sequence-runs',
+  (State) => {
+    const group = new Group(State)
+    assert.equal(group.send([numbered(1), numbered(2), numbered(1), numbered(2)]), [1, 2, expired, 2])
+    assert.equal(group.send([numbered(1)]), [expired])
+  },
+)
 
 for (const [fault, timeMs] of [
   ['record-expires-with-last-command', 30_000],
   ['copy-runs-after-deadline', 90_000],
 ] as const) {
-  testRule(test, `a copy does not run after ${timeMs} ms`, fault, (State) => {
+  testRule(test, `a duplicate does not run after ${timeMs} ms`, fault, (State) => {
     const group = new Group(State)
-    const patient = numbered(1, 1, { notAfterMs: 50_000 })
+    const longLived = numbered(1, 1, { notAfterMs: 50_000 })
 
-    group.send([patient, numbered(2)])
+    group.send([longLived, numbered(2)])
     group.send([['add', 0]], { timeMs })
 
-    assert.equal(group.send([patient], { timeMs }), [expired])
+    assert.equal(group.send([longLived], { timeMs }), [expired])
   })
 }
 

@@ -29,6 +29,7 @@ const definition = {
     cancel: (_: State, key: string, ctx: Context) => ctx.cancel(key),
   },
 }
+
 const previous = defineMachine({ ...definition, version: 1 })
 const machine = defineMachine({
   ...definition,
@@ -71,6 +72,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
         this.replicated.timeMs + delayMs,
       )
       if (atMs > untilMs) break
+
       this.apply(tick(atMs))
       this.ticks += 1
     }
@@ -88,7 +90,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   }
 }
 
-test('a lease expires after its TTL, with a pulse each second of its last half or its last 30 s', () => {
+test('a lease expires after its TTL, and ticks once per second during its last half or last 30 s', () => {
   for (const [ttlMs, ticks] of [
     [10_000, 6],
     [3_600_000, 31],
@@ -105,7 +107,7 @@ test('a lease expires after its TTL, with a pulse each second of its last half o
   }
 })
 
-test('a lease that is renewed in time causes no TICK, and neither does a distant one', () => {
+test('a lease causes no TICK if it is renewed in time or expires far in the future', () => {
   const group = new Group()
 
   group.set('distant', { ttlMs: 3_600_000 })
@@ -158,7 +160,7 @@ test('a stall postpones leases, but no other timers', () => {
   ])
 })
 
-test('snapshots and migrations keep the stalls, and the entry of a migration can end one', () => {
+test('stall time survives snapshots and migrations, including a stall just before the migration', () => {
   const group = new Group()
 
   group.set('a', { ttlMs: 5_000 })
@@ -217,11 +219,12 @@ testRule(test, 'epochs that commit nothing do not use up a lease', 'views-use-up
   equal(group.replicated.state.fired, [])
 })
 
-test('with random stalls, a lease lasts for its TTL at least, and at most for the stalls longer', () => {
+test('under random stalls, a lease lasts at least its TTL, and at most its TTL plus the stalls', () => {
   for (let seed = 0; seed < (isSample ? 10 : 50); seed++) {
     const choose = choiceFrom(seed)
     const group = new Group()
     const bounds = new Map<string, { min: number; max: number }>()
+
     for (let step = 0; step < 60; step++) {
       const key = `${choose(5)}`
       const ms = choose(8_000)
@@ -229,7 +232,7 @@ test('with random stalls, a lease lasts for its TTL at least, and at most for th
 
       if (kind === 0) {
         // Up to one pulse before the stall counts as a part of it.
-        for (const each of bounds.values()) each.max += ms + 1_000
+        for (const bound of bounds.values()) bound.max += ms + 1_000
         group.stall(ms)
         group.advance(0)
       } else if (kind === 1) {

@@ -67,13 +67,13 @@ class Group extends TestGroup {
   /** Applies one entry. Returns the code of each rejection, or else the type of the outcome. */
   send(sent: readonly Submitted[], origin = 1): string[] {
     const { outcomes } = this.applyCommands(sent, { origin })
-    return outcomes.map((each) => (each.type === 'rejected' ? each.rejection.code : each.type))
+    return outcomes.map((outcome) => (outcome.type === 'rejected' ? outcome.rejection.code : outcome.type))
   }
 
-  /** Sends commands until one is rejected. Returns the number of the others, and the code. */
-  fill(make: (key: string) => Submitted): [count: number, code: string] {
+  /** Sends commands until one is rejected. Returns how many were accepted, and the rejection code. */
+  fill(createCommand: (key: string) => Submitted): [count: number, code: string] {
     for (let count = 0; count < 200; count++) {
-      const [code = ''] = this.send([make(`${count}`)])
+      const [code = ''] = this.send([createCommand(`${count}`)])
       if (code !== 'result') return [count, code]
     }
     return [200, 'never rejected']
@@ -90,7 +90,7 @@ const asUser = ([name, input]: Submitted): Submitted => [
 ]
 
 for (const kind of ['row', 'map', 'timer', 'effect']) {
-  test(`a full state takes no new ${kind}, but replaces and deletes one`, () => {
+  test(`a full state rejects a new ${kind}, but allows replacing or deleting one`, () => {
     const group = new Group(40_000)
 
     const emptyBytes = group.replicated.memory.bytes
@@ -131,7 +131,7 @@ test('`clear` frees the memory of a table, unless it is undone', () => {
   assert.equal(codes, ['result', 'no', 'memory-full', 'result', 'result'])
 })
 
-test('timers and commands with `allowGrowth` add to a full state', () => {
+test('timers and commands with `allowGrowth` can grow a full state', () => {
   const group = new Group(5_000)
 
   assert.equal(
@@ -148,7 +148,7 @@ test('timers and commands with `allowGrowth` add to a full state', () => {
   assert.is((group.replicated.state as { rows: Table<string> }).rows.size, 2)
 })
 
-test('a value without a size fails only its command', () => {
+test('a cyclic value, which has no size, fails only its own command', () => {
   const circles: Submitted[] = [['circle'], ['circleOfDrafts', false], ['circleOfDrafts', true]]
   for (const circle of circles) {
     assert.equal(new Group(1).send([['count'], circle, ['count']]), ['result', 'failed', 'result'])
@@ -157,7 +157,7 @@ test('a value without a size fails only its command', () => {
 
 testRule(
   test,
-  'the lowest limit of a voter counts, also while it is down',
+  'the lowest limit among the voters applies, even while that voter is down',
   'absent-voter-loses-limit',
   (State) => {
     const group = new Group(200, State)
@@ -229,7 +229,7 @@ testRule(
   },
 )
 
-test('each client leaves as much room for the keys of others as it uses', () => {
+test('each client leaves as much key space free for other clients as it uses', () => {
   const group = new Group(20e6)
   assert.equal(
     ['ann', 'bob', 'cy'].map((client) => group.fill((key) => keyed(client, key))[0]),
@@ -237,7 +237,7 @@ test('each client leaves as much room for the keys of others as it uses', () => 
   )
 })
 
-test('clients that overfill their total in one entry take no room from operators', () => {
+test('clients that exceed their total within one entry take no space from operators', () => {
   const group = new Group(20e6)
 
   group.send(Array.from({ length: 160 }, (_, key) => keyed('root', `${key}`)))

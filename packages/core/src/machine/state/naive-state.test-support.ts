@@ -1,4 +1,4 @@
-// A naive model of the replicated state, with which the tests compare the real one. It copies the whole state
+// A naive reference model of the replicated state. It copies the whole state
 // for each command, and keeps timers and sessions in plain lists.
 
 import type { CommandsBody, EntryBody, ViewBody } from '../../model/entry.ts'
@@ -37,6 +37,7 @@ export class NaiveState<State> {
   timeMs = 0
   timers: NaiveTimer[] = []
   sessions: NaiveSession[] = []
+
   readonly #reducers: { readonly [name: string]: NaiveCommand<State> }
   readonly #sessionTimeoutMs: number
 
@@ -54,8 +55,9 @@ export class NaiveState<State> {
   apply(index: number, body: EntryBody, sent: readonly Submitted[]): string[] {
     this.timeMs = Math.max(this.timeMs, body.timeMs)
     this.#fire()
+
     if (body.type === 'view') this.#view(index, body)
-    return body.type === 'commands' ? sent.map((command, place) => this.#command(body, command, place)) : []
+    return body.type === 'commands' ? sent.map((command, offset) => this.#command(body, command, offset)) : []
   }
 
   #fire(): void {
@@ -68,7 +70,7 @@ export class NaiveState<State> {
   }
 
   #view(index: number, { members, participants }: ViewBody): void {
-    const isThere = (session: NaiveSession) =>
+    const isPresent = (session: NaiveSession) =>
       members.some(
         ({ nodeid, pid, incarnation }) =>
           nodeid === session.nodeid && pid === session.pid && incarnation === session.origin,
@@ -77,11 +79,11 @@ export class NaiveState<State> {
     this.sessions = this.sessions.filter(
       (session) =>
         (session.awaySinceMs === null || this.timeMs - session.awaySinceMs <= this.#sessionTimeoutMs) &&
-        (isThere(session) || !members.some(({ nodeid }) => nodeid === session.nodeid)),
+        (isPresent(session) || !members.some(({ nodeid }) => nodeid === session.nodeid)),
     )
 
     for (const session of this.sessions) {
-      session.awaySinceMs = isThere(session) ? null : (session.awaySinceMs ?? this.timeMs)
+      session.awaySinceMs = isPresent(session) ? null : (session.awaySinceMs ?? this.timeMs)
     }
 
     for (const { nodeid, pid, incarnation: origin } of participants) {
@@ -91,12 +93,13 @@ export class NaiveState<State> {
     }
   }
 
-  #command(body: CommandsBody, command: Submitted, place: number): string {
-    const number = body.first + place
+  #command(body: CommandsBody, command: Submitted, offset: number): string {
+    const number = body.first + offset
     const session = this.sessions.find(
       ({ origin, index }) => origin === body.origin && index === body.session,
     )
     if (session === undefined) return `${number} expired`
+
     session.lowest = Math.max(session.lowest, body.lowest)
     for (const responded of session.responses.keys()) {
       if (responded < session.lowest) session.responses.delete(responded)

@@ -29,12 +29,13 @@ const allRuns = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 500 : 100
 const runs = isSample ? 10 : allRuns
 const entriesPerRun = 40
 const sessionTimeoutMs = 60
-const seedAlone = globalThis.process.env['QUORATE_SEED']
+const onlySeed = globalThis.process.env['QUORATE_SEED']
 
 interface Box {
   n: number
   tags: string[]
 }
+
 interface State {
   total: number
   boxes: { [key: string]: Box }
@@ -69,6 +70,7 @@ function sharedReducers(reject: (code: string) => never): { readonly [name: stri
       for (const box of Object.values(state.boxes)) box.n += by
       const box = state.boxes[key]
       if (box === undefined) return reject(`no ${key}`)
+
       box.tags.push(`${by}`)
       if (box.tags.length > 4) reject('full')
       return state.boxes
@@ -106,7 +108,7 @@ const naiveReject = (code: string): never => {
 const reducers = Object.fromEntries(
   Object.entries(sharedReducers(reject)).map(([name, reduce]) => [
     name,
-    (state: State, input: unknown, ctx: Context) => reduce(state, input, scheduleBy(ctx)),
+    (state: State, input: unknown, ctx: Context) => reduce(state, input, adaptSchedule(ctx)),
   ]),
 )
 
@@ -119,7 +121,7 @@ const machine = defineMachine({
   limits: { sessionTimeoutMs },
 })
 
-function scheduleBy(ctx: Context): NaiveSchedule {
+function adaptSchedule(ctx: Context): NaiveSchedule {
   return (key, atMs, sent) => {
     if (atMs === null || sent === undefined) ctx.cancel(key)
     else ctx.schedule(key, { afterMs: atMs - ctx.now }, sent[0], sent[1])
@@ -144,26 +146,28 @@ class RandomLog {
     const kind = this.#choose(8)
     if (kind === 0 || sessions.length === 0) return [this.#view(), []]
     if (kind === 1) return [tick(this.#timeMs), []]
+
     const session = sessions[this.#choose(sessions.length)] as { origin: Incarnation; index: number }
     return this.#commands(session.origin, session.index - (this.#choose(12) === 0 ? 1 : 0))
   }
 
   /** A view of nodes 1 to 3, in which each may be missing, or may have restarted. */
   #view(): EntryBody {
-    const there = [1, 2, 3]
+    const members = [1, 2, 3]
       .filter(() => this.#choose(3) > 0)
       .map((node) => process(node, node + 10 * this.#choose(2)))
-    const silent = there.filter(() => this.#choose(4) === 0)
-    const participants = there.filter((member) => !silent.includes(member))
+    const silent = members.filter(() => this.#choose(4) === 0)
+    const participants = members.filter((member) => !silent.includes(member))
     return view({ participants, bystanders: silent, timeMs: this.#timeMs })
   }
 
-  /** Commands with the next numbers. Some entries repeat a number, leave a gap, or confirm answers. */
+  /** Commands with the next numbers. Some entries repeat a number, leave a gap, or confirm responses. */
   #commands(origin: Incarnation, session: number): [EntryBody, readonly Submitted[]] {
     const sent = Array.from({ length: 1 + this.#choose(9) }, () => this.#command())
     const last = this.#lastNumbers.get(origin) ?? 0
     const first = Math.max(1, last + 1 - this.#choose(3) + (this.#choose(10) === 0 ? 1 : 0))
     const lowest = this.#choose(4) === 0 ? Math.max(1, last - this.#choose(4)) : 1
+
     this.#lastNumbers.set(origin, Math.max(last, first + sent.length - 1))
     return [commands(sent, { origin, session, first, lowest, timeMs: this.#timeMs }), sent]
   }
@@ -184,12 +188,12 @@ function describe(outcome: CommandOutcome): string {
   return type === 'rejected' ? `${number} rejected ${outcome.rejection.code}` : `${number} ${type}`
 }
 
-const seen = new Map<string, number>()
+const outcomeCounts = new Map<string, number>()
 
-function count(events: readonly string[]): void {
+function countOutcomes(events: readonly string[]): void {
   for (const event of events) {
     const kind = event.split(' ')[1] as string
-    seen.set(kind, (seen.get(kind) ?? 0) + 1)
+    outcomeCounts.set(kind, (outcomeCounts.get(kind) ?? 0) + 1)
   }
 }
 
@@ -204,62 +208,65 @@ function play(seed: number): void {
     const [body, sent] = log.next(naive.sessions)
     const own = body.type === 'commands' ? body.origin : incarnation(1)
     const outcomes = replicated.apply(index, body, own).outcomes.map(describe)
-
     applyWithPauses(follower, body, () => choose(200))
-    const where = `seed ${seed}, entry ${index}`
-    assert.equal(outcomes, naive.apply(index, body, sent), where)
-    assert.equal(replicated.state, naive.state, where)
 
-    compareRest(replicated, naive, where)
-    assert.is(follower.digest(), replicated.digest(), where)
+    const label = `seed ${seed}, entry ${index}`
+    assert.equal(outcomes, naive.apply(index, body, sent), label)
+    assert.equal(replicated.state, naive.state, label)
+    assertSameTimersAndSessions(replicated, naive, label)
+    assert.is(follower.digest(), replicated.digest(), label)
 
-    if (choose(10) === 0) follower = restored(follower)
-    count(outcomes)
+    if (choose(10) === 0) follower = cloneViaSnapshot(follower)
+    countOutcomes(outcomes)
   }
 }
 
 /** Checks that each pause shows the state before the entry (R7.8). */
 function applyWithPauses(replicated: ReplicatedState, body: EntryBody, drawCostMs: () => number): void {
-  const look = () => [replicated.digest(), digestOf(replicated.snapshot()), replicated.nextTimerMs]
-  const before = look()
+  const observe = () => [replicated.digest(), digestOf(replicated.snapshot()), replicated.nextTimerMs]
+  const before = observe()
   let workMs = 0
   const pacer = new Pacer(() => (workMs += drawCostMs()))
 
   for (const _ of replicated.applyInSteps(replicated.index + 1, body, incarnation(99), pacer)) {
-    assert.equal(look(), before)
-    count(['entry paused'])
+    assert.equal(observe(), before)
+    countOutcomes(['entry paused'])
     pacer.startSlice()
   }
 }
 
-function compareRest(replicated: ReplicatedState, naive: NaiveState<State>, where: string): void {
+function assertSameTimersAndSessions(
+  replicated: ReplicatedState,
+  naive: NaiveState<State>,
+  label: string,
+): void {
   const timersMs = naive.timers.map(({ atMs }) => atMs)
 
-  assert.is(replicated.nextTimerMs, timersMs.length === 0 ? null : Math.min(...timersMs), where)
-  assert.is(replicated.timeMs, naive.timeMs, where)
+  assert.is(replicated.nextTimerMs, timersMs.length === 0 ? null : Math.min(...timersMs), label)
+  assert.is(replicated.timeMs, naive.timeMs, label)
 
   for (const nodeid of [1, 2, 3, 11, 12, 13]) {
     const session = naive.sessions.find(({ origin }) => origin === nodeid)
-    assert.is(replicated.session(incarnation(nodeid)), session?.index ?? 0, where)
+    assert.is(replicated.session(incarnation(nodeid)), session?.index ?? 0, label)
   }
 }
 
-function restored(replicated: ReplicatedState): ReplicatedState<StateOf<typeof machine>> {
-  const again = new ReplicatedState(machine)
-  again.restore(replicated.snapshot())
-  return again
+function cloneViaSnapshot(replicated: ReplicatedState): ReplicatedState<StateOf<typeof machine>> {
+  const clone = new ReplicatedState(machine)
+  clone.restore(replicated.snapshot())
+  return clone
 }
 
 test('random logs lead to the same states and outcomes on replicas and in a naive model', () => {
-  const seeds =
-    seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
+  const seeds = onlySeed === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(onlySeed)]
   for (const seed of seeds) play(seed)
 })
 
 test('the random logs contained every kind of outcome', () => {
-  if (seedAlone !== undefined) return
+  if (onlySeed !== undefined) return
+
   for (const kind of ['result', 'rejected', 'failed', 'expired', 'passed-over', 'ignored', 'paused']) {
-    assert.ok((seen.get(kind) ?? 0) > runs / 5, `${kind}: ${seen.get(kind)}`)
+    assert.ok((outcomeCounts.get(kind) ?? 0) > runs / 5, `${kind}: ${outcomeCounts.get(kind)}`)
   }
 })
 

@@ -11,8 +11,8 @@ import { ReplicatedState } from './replicated-state.ts'
 
 test('readers cannot change the state, not even after a snapshot was restored', () => {
   const ledger = new Ledger()
-
   ledger.submit(['push', { n: 1 }])
+
   const restored = new ReplicatedState(machine)
   restored.restore(ledger.replicated.snapshot())
 
@@ -23,7 +23,7 @@ test('readers cannot change the state, not even after a snapshot was restored', 
   }
 })
 
-test('a snapshot restores the state, sessions with their answers, timers, time, members and versions', () => {
+test('a snapshot restores the state, sessions with their responses, timers, time, members and versions', () => {
   const ledger = new Ledger()
 
   ledger.submit(
@@ -48,18 +48,18 @@ test('a snapshot restores the state, sessions with their answers, timers, time, 
 
 test('a restored replica applies further entries like the others', () => {
   const ledger = new Ledger()
-
   ledger.submit(['later', { key: 'a', at: 2000, by: 7 }], ['draw'])
+
   const restored = new ReplicatedState(machine)
   restored.restore(ledger.replicated.snapshot())
-  const next = [
+  const laterEntries = [
     commands([['draw'], ['raise', 1]], { first: 3 }),
     tick(2000),
     view({ participants: [process(2)] }),
   ]
 
-  for (const body of next) restored.apply(restored.index + 1, body, one)
-  for (const body of next) ledger.apply(body)
+  for (const body of laterEntries) restored.apply(restored.index + 1, body, one)
+  for (const body of laterEntries) ledger.apply(body)
 
   assert.is(restored.digest(), ledger.replicated.digest())
 })
@@ -79,7 +79,8 @@ test('a snapshot that arrives in chunks is restored once it is complete', () => 
     const restored = new ReplicatedState(machine)
     const decoder = new ChunkDecoder()
 
-    for (let at = 0; at < snapshot.length; at += chunkBytes) decoder.add(snapshot.slice(at, at + chunkBytes))
+    for (let offset = 0; offset < snapshot.length; offset += chunkBytes)
+      decoder.add(snapshot.slice(offset, offset + chunkBytes))
     assert.equal([restored.index, restored.state.items], [0, []])
 
     restored.restoreFrom(decoder)
@@ -95,20 +96,22 @@ test('a snapshot that arrives in chunks is restored once it is complete', () => 
   }
 })
 
-test('a wrong snapshot causes the same error in chunks as in one piece, and leaves the state unchanged', () => {
+test('an invalid snapshot causes the same error whole or in chunks, and leaves the state unchanged', () => {
   const ledger = new Ledger()
-  const other = (name: string, version: number) =>
+  const defineEmpty = (name: string, version: number) =>
     defineMachine({ name, version, initial: () => ({}), reducers: {} })
-  const newer = new ReplicatedState(other('ledger', 2))
+  const newer = new ReplicatedState(defineEmpty('ledger', 2))
   newer.apply(1, view({ participants: [process(1)], version: 2 }), one)
-  const further = new Ledger()
-  further.submit(['add', 5])
+
+  const ahead = new Ledger()
+  ahead.submit(['add', 5])
   const whole = new ChunkDecoder()
-  whole.add(further.replicated.snapshot())
+  whole.add(ahead.replicated.snapshot())
   const head = (whole.finish() as unknown[]).slice(0, -1)
-  const refused = [
+
+  const invalidSnapshots = [
     new ChunkEncoder([...head, 'no state']).next(Number.MAX_SAFE_INTEGER).bytes,
-    new ReplicatedState(other('other', 1)).snapshot(),
+    new ReplicatedState(defineEmpty('other', 1)).snapshot(),
     newer.snapshot(),
     ledger.replicated.snapshot().subarray(0, -1),
     Buffer.concat([ledger.replicated.snapshot(), Uint8Array.of(1)]),
@@ -118,7 +121,7 @@ test('a wrong snapshot causes the same error in chunks as in one piece, and leav
 
   const before = ledger.replicated.snapshot()
 
-  for (const snapshot of refused) {
+  for (const snapshot of invalidSnapshots) {
     const { code, message } = errorOf(() => ledger.replicated.restore(snapshot))
 
     const inChunks = errorOf(() => {
@@ -150,10 +153,9 @@ test('states with any difference have different digests', () => {
   assert.is(digests.size, 5)
 })
 
-test('a damaged snapshot, or one of another machine, is refused, and the state is unchanged', () => {
+test('a snapshot that is damaged or belongs to another machine is rejected, and the state is unchanged', () => {
   const ledger = new Ledger()
   const other = defineMachine({ name: 'other', version: 1, initial: () => ({}), reducers: {} })
-
   const snapshot = new ReplicatedState(other).snapshot()
 
   assert.is(errorOf(() => ledger.replicated.restore(snapshot)).code, 'WrongMachine')
@@ -167,7 +169,7 @@ test('a damaged snapshot, or one of another machine, is refused, and the state i
   assert.is(ledger.replicated.index, 1)
 })
 
-test('a captured snapshot does not show entries that are applied while its chunks are taken', () => {
+test('a captured snapshot is unaffected by entries that are applied while its chunks are read', () => {
   const ledger = new Ledger()
 
   ledger.submit(
@@ -178,9 +180,9 @@ test('a captured snapshot does not show entries that are applied while its chunk
     ['later', { key: 'b', at: 9000, by: 1 }],
   )
 
-  const then = ledger.replicated.snapshot()
+  const expected = ledger.replicated.snapshot()
   const captures = Array.from({ length: 7 }, () => ledger.replicated.captureSnapshot())
-  const next = [
+  const laterEntries = [
     commands(
       [
         ['raise', 1],
@@ -200,16 +202,19 @@ test('a captured snapshot does not show entries that are applied while its chunk
     view({ participants: [process(3)], bystanders: [process(2, 4)] }),
   ]
 
-  // Before the state changes, take a part of each capture: nothing of the first, an eighth of the second, and
-  // so on.
-  const begun = captures.map((capture, place) =>
-    place === 0 ? [] : [capture.next((then.length * place) >> 3).bytes],
+  // Read part of each capture before the state changes: none of the first, an eighth of the second, and so
+  // on.
+  const firstChunks = captures.map((capture, index) =>
+    index === 0 ? [] : [capture.next((expected.length * index) >> 3).bytes],
   )
-  for (const body of next) ledger.apply(body)
+  for (const body of laterEntries) ledger.apply(body)
 
-  assert.is.not(Buffer.from(then).equals(ledger.replicated.snapshot()), true)
-  for (const [place, capture] of captures.entries()) {
-    assert.equal(Buffer.concat([...(begun[place] ?? []), joined(capture, () => 10)]), Buffer.from(then))
+  assert.is.not(Buffer.from(expected).equals(ledger.replicated.snapshot()), true)
+  for (const [index, capture] of captures.entries()) {
+    assert.equal(
+      Buffer.concat([...(firstChunks[index] ?? []), joined(capture, () => 10)]),
+      Buffer.from(expected),
+    )
   }
 })
 

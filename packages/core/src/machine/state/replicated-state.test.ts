@@ -105,7 +105,7 @@ test('a command has the same effect alone and in a batch', () => {
   const sent: Submitted[] = [['reset'], ['add'], ['raise'], ['reset']]
   const expected = { form: { count: 0 }, forms: [{ count: 1 }], last: { count: 0 } }
 
-  for (const batches of [[sent], sent.map((each) => [each])]) assert.equal(play(batches), expected)
+  for (const batches of [[sent], sent.map((command) => [command])]) assert.equal(play(batches), expected)
 })
 
 test('results and events are frozen copies', () => {
@@ -151,7 +151,7 @@ test('random numbers differ between groups, from the first entry on', () => {
   assert.is.not(ids[0], ids[1])
 })
 
-test('logs with the same beginning draw different random numbers after different VIEW entries', () => {
+test('logs with the same prefix draw different random numbers after different VIEW entries', () => {
   const draws = [1, 2].map((life) => {
     const ledger = new Ledger()
     const [before] = ledger.results(['draw'])
@@ -172,7 +172,7 @@ test('ctx has the index of the entry, the cluster time and the origin', () => {
   assert.equal(ledger.replicated.state.seen.at(-1), { index: 3, now: 3000, origin: 1 })
 })
 
-test('ctx throws when it is used after its reducer has ended', () => {
+test('ctx throws when it is used after its reducer has returned', () => {
   const ledger = new Ledger()
 
   ledger.submit(['keep'])
@@ -180,7 +180,7 @@ test('ctx throws when it is used after its reducer has ended', () => {
   assert.match(errorOf(() => kept?.random()).message, /ctx\.random was called after its reducer had returned/)
 })
 
-test('each command has a higher revision than all before it, also after a snapshot', () => {
+test('revisions increase with every command, even across a snapshot', () => {
   const machine = defineMachine({
     name: 'revisions',
     version: 1,
@@ -202,7 +202,8 @@ test('each command has a higher revision than all before it, also after a snapsh
   replicated.apply(1, view({ participants: [process(1)] }), own)
   replicated.apply(2, commands([false, true, false].map((mayFail) => ['look', mayFail])), own)
   restored.restore(replicated.snapshot())
-  for (const each of [replicated, restored]) each.apply(3, commands([['look', false]], { first: 4 }), own)
+  for (const replica of [replicated, restored])
+    replica.apply(3, commands([['look', false]], { first: 4 }), own)
 
   const { seen } = replicated.state
   assert.equal(
@@ -237,7 +238,7 @@ test('ctx can be destructured', () => {
   assert.ok(replicated.state.seen > 36)
 })
 
-test('a command fails if it throws an object that is no Error, or if its result or timer key cannot be stored', () => {
+test('a command fails if it throws an object that is not an Error, or if its result or timer key cannot be stored', () => {
   const machine = defineMachine({
     name: 'unkept',
     version: 1,
@@ -252,15 +253,15 @@ test('a command fails if it throws an object that is no Error, or if its result 
     },
   })
 
-  const failure = (command: string) => {
+  const captureFailure = (command: string) => {
     const replicated = startedState(machine)
     return errorOf(() => throwFailure(replicated.apply(2, commands([[command]]), process(1).incarnation)))
       .message
   }
 
-  assert.match(failure('symbol'), /The result of 'symbol': The value itself is a symbol/)
-  assert.match(failure('key'), /the key must be a string/)
-  assert.match(failure('thrown'), /^thrown: .*reason: 'no text of its own'/)
+  assert.match(captureFailure('symbol'), /The result of 'symbol': The value itself is a symbol/)
+  assert.match(captureFailure('key'), /the key must be a string/)
+  assert.match(captureFailure('thrown'), /^thrown: .*reason: 'no text of its own'/)
 })
 
 test('onMembership gets the processes that joined and left', () => {
@@ -280,9 +281,9 @@ test('onMembership gets the processes that joined and left', () => {
 
 test('after an entry that changes nothing, `state` is still the same object', () => {
   const ledger = new Ledger()
-
   ledger.submit(['add', 1])
   const { state } = ledger.replicated
+
   ledger.submit(['add', 0])
   ledger.submit(['spoil', { code: 'no', by: 1 }])
   ledger.apply(tick(1))
@@ -290,15 +291,15 @@ test('after an entry that changes nothing, `state` is still the same object', ()
   assert.is(ledger.replicated.state, state)
 })
 
-test('a large command updates the fingerprint of the state at once, so that the next digest is quick', () => {
-  let looks = 0
+test('a large command updates the state fingerprint immediately, so that the next digest is fast', () => {
+  let readCount = 0
   const get = (target: string[], key: string | symbol): unknown => {
-    looks += 1
+    readCount += 1
     return Reflect.get(target, key)
   }
   const watched = new Proxy(Array.from({ length: 1000 }, String), { get })
-
   Object.freeze(watched)
+
   const machine = defineMachine({
     name: 'watched',
     version: 1,
@@ -310,10 +311,10 @@ test('a large command updates the fingerprint of the state at once, so that the 
     },
   })
 
-  const looksAfter = (act: () => void): number => {
-    looks = 0
+  const countReads = (act: () => void): number => {
+    readCount = 0
     act()
-    return looks
+    return readCount
   }
 
   const replicated = new ReplicatedState(machine, { guard: false })
@@ -321,9 +322,9 @@ test('a large command updates the fingerprint of the state at once, so that the 
 
   const add = (index: number, text: string) => () =>
     void replicated.apply(index, commands([['add', text]], { first: index - 1 }), one)
-  const little = looksAfter(add(2, 'x'))
-  assert.ok(looksAfter(add(3, 'x'.repeat(5e6))) >= little + 1000)
-  assert.ok(looksAfter(() => void replicated.digest()) < 1000)
+  const baseline = countReads(add(2, 'x'))
+  assert.ok(countReads(add(3, 'x'.repeat(5e6))) >= baseline + 1000)
+  assert.ok(countReads(() => void replicated.digest()) < 1000)
 })
 
 test.run()

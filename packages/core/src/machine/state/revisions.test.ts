@@ -41,37 +41,44 @@ function start(State = ReplicatedState) {
 test('revisions start at the time in microseconds, and jump to it only in a new generation', () => {
   const { replicated, install } = start()
 
-  const seen = [0, 7, 7].map((generation, place) =>
-    [install(generation, place + 1), replicated.state.firstRevision].map((each) => each - 1000 * startMs),
+  const offsets = [0, 7, 7].map((generation, index) =>
+    [install(generation, index + 1), replicated.state.firstRevision].map(
+      (revision) => revision - 1000 * startMs,
+    ),
   )
 
-  equal(seen, [
+  equal(offsets, [
     [2, 1],
     [2001, 2001],
     [2002, 2001],
   ])
 })
 
-testRule(test, 'revisions rise in every sequence of forces and restores', 'revisions-borrowed', (State) => {
-  // The clocks may have been wrong when the group started. They are right from the backup on.
-  for (const aheadMs of [0, -yearMs, yearMs]) {
-    for (let restores = 0; restores < 16; restores++) {
-      const { replicated, install } = start(State)
-      let last = install(0, minuteMs, aheadMs)
-      const backup = replicated.snapshot()
+testRule(
+  test,
+  'revisions increase across every sequence of forces and restores',
+  'revisions-borrowed',
+  (State) => {
+    // The clocks may have been wrong when the group started. They are right from the backup on.
+    for (const aheadMs of [0, -yearMs, yearMs]) {
+      for (let restores = 0; restores < 16; restores++) {
+        const { replicated, install } = start(State)
+        let last = install(0, minuteMs, aheadMs)
+        const backup = replicated.snapshot()
 
-      for (let step = 0; step < 4; step++) {
-        if (restores & (1 << step)) replicated.restore(backup)
+        for (let step = 0; step < 4; step++) {
+          if (restores & (1 << step)) replicated.restore(backup)
 
-        const revision = install(step + 1, (step + 1) * 10 * minuteMs, aheadMs)
-        // The lost entries can have had 500,000 commands in each second.
-        ok(revision > last + 500 * 10 * minuteMs, `restores ${restores.toString(2)}, step ${step}`)
+          const revision = install(step + 1, (step + 1) * 10 * minuteMs, aheadMs)
+          // The lost entries may have held up to 500,000 commands per second.
+          ok(revision > last + 500 * 10 * minuteMs, `restores ${restores.toString(2)}, step ${step}`)
 
-        last = revision
+          last = revision
+        }
       }
     }
-  }
-})
+  },
+)
 
 test('revisions follow the time of day, even if cluster time has lost a year', () => {
   ok(start().install(1, minuteMs, yearMs) > 1000 * (startMs + yearMs))
@@ -79,7 +86,7 @@ test('revisions follow the time of day, even if cluster time has lost a year', (
 
 testRule(
   test,
-  'a force skips the lost revisions although the clock was reset',
+  'a force skips the lost revisions even if the clock was reset',
   'revisions-trust-clock',
   (State) => {
     ok(start(State).install(1, 0, -yearMs) > 1000 * startMs + 4e9)

@@ -11,47 +11,47 @@ function newSession(): Session {
   return new Session(process(1), 1)
 }
 
-const many = 1000
+const openCommandsMax = 1000
 
 // A command is open until the process that submitted it has received the result. `lowest` is the lowest open
 // number.
 
 test('a session applies commands in the order of their numbers, without a gap', () => {
-  const opened = newSession()
+  const session = newSession()
 
-  assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 1, to: 4 })
+  assert.equal(session.dueRange({ first: 1, count: 3, lowest: 1 }, openCommandsMax), { from: 1, to: 4 })
 
-  opened.add(['a', 'b', 'c'])
-  assert.equal(opened.dueRange({ first: 2, count: 4, lowest: 1 }, many), { from: 4, to: 6 })
-  assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
-  assert.equal(opened.dueRange({ first: 5, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
+  session.add(['a', 'b', 'c'])
+  assert.equal(session.dueRange({ first: 2, count: 4, lowest: 1 }, openCommandsMax), { from: 4, to: 6 })
+  assert.equal(session.dueRange({ first: 1, count: 3, lowest: 1 }, openCommandsMax), { from: 4, to: 4 })
+  assert.equal(session.dueRange({ first: 5, count: 3, lowest: 1 }, openCommandsMax), { from: 4, to: 4 })
 })
 
 test('a session does not wait for commands below the lowest open number', () => {
-  const opened = newSession()
-  assert.equal(opened.dueRange({ first: 7, count: 2, lowest: 7 }, many), { from: 7, to: 9 })
-  assert.equal(opened.dueRange({ first: 7, count: 2, lowest: 6 }, many), { from: 6, to: 6 })
+  const session = newSession()
+  assert.equal(session.dueRange({ first: 7, count: 2, lowest: 7 }, openCommandsMax), { from: 7, to: 9 })
+  assert.equal(session.dueRange({ first: 7, count: 2, lowest: 6 }, openCommandsMax), { from: 6, to: 6 })
 })
 
 test('a session does not apply more open commands than the limit allows', () => {
   assert.equal(newSession().dueRange({ first: 1, count: 20, lowest: 1 }, 10), { from: 1, to: 11 })
 })
 
-test('a session keeps answers until they are confirmed, and an old message confirms nothing', () => {
-  const opened = newSession()
+test('a session keeps responses until they are confirmed, and an old message confirms nothing', () => {
+  const session = newSession()
 
-  opened.add(['a', 'b', 'c'])
-  opened.confirm(3)
-  opened.confirm(2)
+  session.add(['a', 'b', 'c'])
+  session.confirm(3)
+  session.confirm(2)
   assert.equal(
-    [1, 2, 3, 4].map((number) => opened.statusOf(number)),
+    [1, 2, 3, 4].map((number) => session.statusOf(number)),
     ['ignored', 'ignored', 'completed', 'passed-over'],
   )
-  assert.is(opened.responseTo(3), 'c')
+  assert.is(session.responseTo(3), 'c')
 
-  opened.confirm(9)
-  assert.is(opened.next, 9)
-  assert.equal(opened.responses, [])
+  session.confirm(9)
+  assert.is(session.next, 9)
+  assert.equal(session.responses, [])
 })
 
 /** A naive session, which decides about one command at a time (R10.5). */
@@ -61,6 +61,7 @@ class NaiveSession {
 
   propose(first: number, count: number, lowest: number): number[] {
     this.lowest = Math.max(this.lowest, lowest)
+
     const ran: number[] = []
     for (let number = first; number < first + count; number++) {
       const isRepeat = this.applied.has(number) || number < this.lowest
@@ -79,26 +80,27 @@ class NaiveSession {
   }
 }
 
-test('a session and a naive model apply the same commands of random proposals', () => {
+test('a session and a naive model apply the same commands for random proposals', () => {
   const choose = choiceFrom(11)
   for (let run = 0; run < 2000; run++) {
-    const ours = newSession()
+    const session = newSession()
     const naive = new NaiveSession()
 
     for (let step = 0; step < 12; step++) {
       const first = 1 + choose(20)
       const count = 1 + choose(6)
       const lowest = 1 + choose(8)
-      const { from, to } = ours.dueRange({ first, count, lowest }, many)
+      const { from, to } = session.dueRange({ first, count, lowest }, openCommandsMax)
 
-      ours.confirm(lowest)
-      ours.add(Array.from({ length: to - from }, (_, place) => from + place))
+      session.confirm(lowest)
+      session.add(Array.from({ length: to - from }, (_, offset) => from + offset))
 
       assert.equal(
         naive.propose(first, count, lowest),
-        Array.from({ length: to - from }, (_, place) => from + place),
+        Array.from({ length: to - from }, (_, offset) => from + offset),
       )
-      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.responseTo(number), number)
+      for (let number = session.lowest; number < session.next; number++)
+        assert.is(session.responseTo(number), number)
     }
   }
 })
@@ -110,7 +112,7 @@ const limits = { ...defaultMachineLimits, sessionTimeoutMs: 100 }
 
 interface TableFixture {
   readonly table: SessionTable
-  see(index: number, parts: ViewParts): void
+  applyView(index: number, parts: ViewParts): void
   sessions(): string[]
 }
 
@@ -118,77 +120,78 @@ function newTable(sessionsMax = 10): TableFixture {
   const table = new SessionTable()
   return {
     table,
-    see: (index, parts) => table.applyView(index, view(parts), parts.timeMs ?? 0, { ...limits, sessionsMax }),
+    applyView: (index, parts) =>
+      table.applyView(index, view(parts), parts.timeMs ?? 0, { ...limits, sessionsMax }),
     sessions: () => table.all().map(({ process, index }) => `${process.incarnation} since ${index}`),
   }
 }
 
 test('a session opens for each participant that has none', () => {
-  const { see, sessions } = newTable()
+  const { applyView, sessions } = newTable()
 
-  see(1, { participants: [one, two] })
-  see(5, { participants: [one, three], bystanders: [two] })
+  applyView(1, { participants: [one, two] })
+  applyView(5, { participants: [one, three], bystanders: [two] })
 
   assert.equal(sessions(), ['1 since 1', '2 since 1', '3 since 5'])
 })
 
-test('a session ends when the view contains its node, but not its process', () => {
-  const { see, sessions } = newTable()
+test('a session closes when the view contains its node, but not its process', () => {
+  const { applyView, sessions } = newTable()
 
-  see(1, { participants: [one, two] })
-  see(2, { participants: [one], bystanders: [process(2, 9)] })
+  applyView(1, { participants: [one, two] })
+  applyView(2, { participants: [one], bystanders: [process(2, 9)] })
 
   assert.equal(sessions(), ['1 since 1'])
 })
 
-test('a session ends when its process has another incarnation, but not when the incarnation is unknown', () => {
-  const { see, sessions, table } = newTable()
+test('a session closes when its process has another incarnation, but not when the incarnation is unknown', () => {
+  const { applyView, sessions, table } = newTable()
 
-  see(1, { participants: [one, two] })
+  applyView(1, { participants: [one, two] })
   const withoutTwo = view({ participants: [one] })
   const unknown = { nodeid: two.nodeid, pid: two.pid, incarnation: 0 as const }
   table.applyView(2, { ...withoutTwo, members: [...withoutTwo.members, unknown] }, 0, limits)
   assert.equal(sessions(), ['1 since 1', '2 since 1'])
 
-  see(3, { participants: [one, { ...two, incarnation: three.incarnation }] })
+  applyView(3, { participants: [one, { ...two, incarnation: three.incarnation }] })
   assert.equal(sessions(), ['1 since 1', '3 since 3'])
 })
 
 test('a session survives an absence up to the session timeout', () => {
-  const { see, sessions } = newTable()
+  const { applyView, sessions } = newTable()
 
-  see(1, { participants: [one, two], timeMs: 0 })
-  see(2, { participants: [one], timeMs: 50 })
-  see(3, { participants: [one, two], timeMs: 150 })
-  see(4, { participants: [one], timeMs: 1000 })
-  see(5, { participants: [one], timeMs: 1100 })
+  applyView(1, { participants: [one, two], timeMs: 0 })
+  applyView(2, { participants: [one], timeMs: 50 })
+  applyView(3, { participants: [one, two], timeMs: 150 })
+  applyView(4, { participants: [one], timeMs: 1000 })
+  applyView(5, { participants: [one], timeMs: 1100 })
 
   assert.equal(sessions(), ['1 since 1', '2 since 1'])
 })
 
-test('a session ends after an absence longer than the timeout, and a new one opens in the same entry', () => {
-  const { see, sessions } = newTable()
+test('a session expires after an absence longer than the timeout, and a new one opens in the same entry', () => {
+  const { applyView, sessions } = newTable()
 
-  see(1, { participants: [one, two], timeMs: 0 })
-  see(2, { participants: [one], timeMs: 50 })
-  see(3, { participants: [one, two], timeMs: 151 })
+  applyView(1, { participants: [one, two], timeMs: 0 })
+  applyView(2, { participants: [one], timeMs: 50 })
+  applyView(3, { participants: [one, two], timeMs: 151 })
 
   assert.equal(sessions(), ['1 since 1', '2 since 3'])
 })
 
 test('beyond the limit, the processes that have been absent longest lose their sessions', () => {
-  const { see, sessions } = newTable(2)
+  const { applyView, sessions } = newTable(2)
 
-  see(1, { participants: [one, two], timeMs: 0 })
-  see(2, { participants: [two], timeMs: 1 })
-  see(3, { participants: [three], timeMs: 2 })
+  applyView(1, { participants: [one, two], timeMs: 0 })
+  applyView(2, { participants: [two], timeMs: 1 })
+  applyView(3, { participants: [three], timeMs: 2 })
 
   assert.equal(sessions(), ['2 since 1', '3 since 3'])
 })
 
 const learner = process(3, 3, 'learner')
 
-test('the role of a member follows the voters, also if the member does not participate', () => {
+test("a member's role follows the voter set, even if the member does not participate", () => {
   const members = [one, process(2, 2, 'standby'), learner]
   const voters = { nodeids: [2, 3], policy: 'majority' } as const
   const after = { ...view({ participants: members.slice(1), bystanders: [one] }), voters }
@@ -219,12 +222,11 @@ test('a member that misses a round stays, and a process that never took part is 
 })
 
 test('a process that has restarted since the last view is reported as left and as joined', () => {
-  const again = { ...two, incarnation: learner.incarnation }
-  const change = diffMembership(before, view({ participants: [one, again] }))
+  const restarted = { ...two, incarnation: learner.incarnation }
+  const change = diffMembership(before, view({ participants: [one, restarted] }))
 
   const left = [{ ...member(two), reason: 'process-died' }]
-
-  assert.equal([change.left, change.joined], [left, [member(again)]])
+  assert.equal([change.left, change.joined], [left, [member(restarted)]])
 })
 
 test('a member leaves with the reason in the VIEW entry, or with node-lost if the entry has none', () => {
@@ -236,7 +238,7 @@ test('a member leaves with the reason in the VIEW entry, or with node-lost if th
   assert.equal(reasonWith([]), ['node-lost'])
 })
 
-test('a repeated command is applied once and gets its first answer again', () => {
+test('a repeated command is applied once and gets its original response again', () => {
   const ledger = new Ledger()
   const body = commands([
     ['add', 5],

@@ -21,7 +21,7 @@ const machine = defineMachine({
 })
 
 /** Applies entries, and returns the offset of the time of day after each. */
-function offsetsIn(State: typeof ReplicatedState, ...bodies: readonly EntryBody[]): number[] {
+function collectOffsets(State: typeof ReplicatedState, ...bodies: readonly EntryBody[]): number[] {
   const replicated = new State(machine)
   return bodies.map((body) => {
     replicated.apply(replicated.index + 1, body, incarnation(1))
@@ -29,12 +29,12 @@ function offsetsIn(State: typeof ReplicatedState, ...bodies: readonly EntryBody[
   })
 }
 
-const offsetsAfter = (...bodies: readonly EntryBody[]): number[] => offsetsIn(ReplicatedState, ...bodies)
+const offsetsAfter = (...bodies: readonly EntryBody[]): number[] => collectOffsets(ReplicatedState, ...bodies)
 
 /** A VIEW entry in which voters 1, 2 and so on have these clocks. `null` stands for an absent voter. */
 function withClocks(...values: readonly (number | null)[]): ViewBody {
-  const clocks = values.flatMap((aheadMs, place) => (aheadMs === null ? [] : { nodeid: place + 1, aheadMs }))
-  const voters = { nodeids: values.map((_, place) => place + 1), policy: 'majority' } as const
+  const clocks = values.flatMap((aheadMs, index) => (aheadMs === null ? [] : { nodeid: index + 1, aheadMs }))
+  const voters = { nodeids: values.map((_, index) => index + 1), policy: 'majority' } as const
   return { ...view({ participants: [process(1)], clocks }), voters }
 }
 
@@ -63,8 +63,8 @@ testRule(
       [[7, 8, 9, null, null], 7],
     ] as const) {
       for (const unitMs of [1000, -1000]) {
-        const body = withClocks(...clocks.map((each) => each && each * unitMs))
-        equal(offsetsIn(State, body), [expected && expected * unitMs], `${clocks} times ${unitMs}`)
+        const body = withClocks(...clocks.map((ahead) => ahead && ahead * unitMs))
+        equal(collectOffsets(State, body), [expected && expected * unitMs], `${clocks} times ${unitMs}`)
       }
     }
   },
@@ -72,7 +72,6 @@ testRule(
 
 test('a joint epoch needs the clocks of both majorities', () => {
   const voters = { nodeids: [1], next: [1, 2, 3], policy: 'majority' } as const
-
   const bodies = [withClocks(0, 7000, 7000), withClocks(7000, 0, 0), withClocks(7000, 0, 7000)]
 
   equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 0, 7000])
@@ -80,15 +79,14 @@ test('a joint epoch needs the clocks of both majorities', () => {
 
 test('with votequorum, a majority of the voting participants decides', () => {
   const voters = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
-
   const bodies = [withClocks(7000, 0, null), withClocks(7000, null, null), withClocks(7000, 0, 0)]
 
   equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 7000, 0])
 })
 
 test('a CLOCK entry changes the clock of one voter', () => {
-  const begin = withClocks(0, 0, 0)
-  equal(offsetsAfter(begin, clock(1, 5000), clock(3, 6000), clock(2, 7000)), [0, 0, 5000, 6000])
+  const firstView = withClocks(0, 0, 0)
+  equal(offsetsAfter(firstView, clock(1, 5000), clock(3, 6000), clock(2, 7000)), [0, 0, 5000, 6000])
 })
 
 test('the CLOCK entry of a node that does not vote has no effect', () => {
@@ -99,11 +97,11 @@ test('the last clock of an absent voter does not count', () => {
   equal(offsetsAfter(withClocks(0, 0, 5000), withClocks(0, 5000, null)), [0, 0])
 })
 
-test('a new view ignores changes of a clock by up to 50 milliseconds', () => {
+test('a new view ignores clock changes of up to 50 milliseconds', () => {
   equal(offsetsAfter(withClocks(100), withClocks(130), withClocks(80), withClocks(151)), [100, 100, 100, 151])
 })
 
-test('reducers and onMembership have the time of day of their entry', () => {
+test('reducers and onMembership see the time of day of their entry', () => {
   const replicated = new ReplicatedState(machine)
 
   replicated.apply(1, withClocks(5000), incarnation(1))

@@ -28,7 +28,7 @@ function keys(timers: readonly Timer[]): string[] {
   return timers.map(({ key }) => key)
 }
 
-test('timers fire in the order of their times, then of their scheduling', () => {
+test('timers fire in time order, with ties broken by scheduling order', () => {
   const timers = new Timers()
 
   for (const [key, atMs] of [
@@ -65,10 +65,10 @@ test('a timer is no longer scheduled once it is replaced, removed or cancelled',
 
 test('a rollback undoes all changes since an earlier changeCount', () => {
   const timers = new Timers()
-
   schedule(timers, 'a', 10)
   timers.journal.finalize()
   const mark = timers.journal.changeCount
+
   schedule(timers, 'a', 99)
   schedule(timers, 'b', 5)
   timers.cancel('a')
@@ -97,6 +97,7 @@ test('after random changes, the due timers are the same as in a plain list', () 
     const timers = new Timers()
     for (let step = 0; step < 60; step++) {
       changeAtRandom(timers, choose)
+
       const offsetMs = choose(40) - 20
       const clusterAt = ({ atMs, isTimeOfDay }: Timer): number => (isTimeOfDay ? atMs - offsetMs : atMs)
       const all = [...timers.all()].sort((a, b) => clusterAt(a) - clusterAt(b) || a.sequence - b.sequence)
@@ -147,7 +148,7 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
   assert.is(buffer.byteLength, length)
 })
 
-test('cluster time never goes back, with any type of entry', () => {
+test('no type of entry moves cluster time backwards', () => {
   const ledger = new Ledger()
 
   for (const body of [tick(2000), tick(1500), tick(2500), commands([], { timeMs: 2600 }), tick(100)]) {
@@ -171,7 +172,7 @@ test('due timers fire in order, before the commands of the entry that makes them
   assert.is(ledger.replicated.nextTimerMs, 3000)
 })
 
-test('a timer that schedules itself for the present time fires once per entry', () => {
+test('a timer that schedules itself for the current time fires once per entry', () => {
   const ledger = new Ledger()
 
   ledger.submit(['again'])
@@ -188,14 +189,14 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
     initial: () => ({ fired: [] as number[] }),
     limits: { timersPerEntryMax: 2 },
     timers: {
-      fire(state, place: number) {
-        state.fired.push(place)
+      fire(state, id: number) {
+        state.fired.push(id)
       },
     },
     reducers: {
       plan(_state, _, ctx) {
-        for (const place of [1, 2, 3, 4, 5]) {
-          ctx.schedule(`${place}`, { afterMs: 2000 - ctx.now }, 'fire', place)
+        for (const id of [1, 2, 3, 4, 5]) {
+          ctx.schedule(`${id}`, { afterMs: 2000 - ctx.now }, 'fire', id)
         }
       },
     },
@@ -208,7 +209,8 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
 
   const restored = new ReplicatedState(machine)
   restored.restore(replicated.snapshot())
-  for (const index of [4, 5]) for (const each of [replicated, restored]) each.apply(index, tick(2000), one)
+  for (const index of [4, 5])
+    for (const replica of [replicated, restored]) replica.apply(index, tick(2000), one)
   assert.equal([replicated.state.fired, replicated.nextTimerMs], [[1, 2, 3, 4, 5], null])
   assert.is(restored.digest(), replicated.digest())
 })
@@ -303,7 +305,7 @@ test('timesOf returns times of day, even for a timer on cluster time', () => {
   assert.equal(times, [[1_010], [2_000], [5, 7], []])
 })
 
-test('inOrder returns timers in the order of firing, whether they use cluster time or the time of day', () => {
+test('inOrder returns timers in firing order, whether they use cluster time or the time of day', () => {
   const timers = new Timers()
   const offsetMs = 1_000
   const keysInOrder = (): string[] => [...timers.inOrder(offsetMs)].map(({ key }) => key)

@@ -1,5 +1,5 @@
-// The work that a user causes later stays within the users' share, and other timers stay within the limits
-// (R10.11).
+// Users may only fill a share of each limit. Deferred work that a user causes stays within that share, and
+// other timers stay within the full limits (R10.11).
 
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'
@@ -13,7 +13,7 @@ import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { type Applied, ReplicatedState } from './replicated-state.ts'
 
-const whens = {
+const schedules = {
   after: { afterMs: 1_000 },
   at: { at: 2_000 },
   // Due only once within a test.
@@ -24,7 +24,7 @@ const whens = {
 type State = { rows: Table<string> }
 const text = 'x'.repeat(20_000)
 
-/** The ways to use room. The share has room for fewer than 20 of each. */
+/** Ways to consume capacity. Fewer than 20 of any one kind fit into the share. */
 const loads = {
   rows: (state, key) => state.rows.set(key, text),
   effects: (_, key, ctx) => ctx.start(key, 'hold'),
@@ -36,7 +36,7 @@ const loads = {
 
 /** A chain of timers and effects. Its last function adds the load, and emits its `dueAt`. */
 interface Plan {
-  readonly chain: readonly (keyof typeof whens | 'done')[]
+  readonly chain: readonly (keyof typeof schedules | 'done')[]
   readonly load?: keyof typeof loads
 
   /** How often the load is added. Default: once. */
@@ -60,7 +60,7 @@ function follow(state: State, plan: Plan, ctx: Context): void {
     ctx.start(key, 'follow', { ...plan, chain })
     ctx.stop(key)
   } else {
-    ctx.schedule(key, whens[link], 'follow', { ...plan, chain })
+    ctx.schedule(key, schedules[link], 'follow', { ...plan, chain })
   }
 }
 
@@ -73,7 +73,7 @@ const define = (timersMax: number) => ({
     hold() {},
     repeat(_: State, __: unknown, ctx: Context) {
       ctx.start(`load ${ctx.id()}`, 'hold')
-      ctx.schedule('repeat', whens.after, 'repeat')
+      ctx.schedule('repeat', schedules.after, 'repeat')
     },
     reject: (_: State, __: unknown, ctx: Context) => ctx.rejection('no'),
   },
@@ -104,7 +104,7 @@ class Group extends TestGroup {
       version: 2,
       previous,
       migrate(old, ctx: Context) {
-        ctx.schedule('named', whens.after, 'follow', { chain: [], load: 'effects' })
+        ctx.schedule('named', schedules.after, 'follow', { chain: [], load: 'effects' })
         return old
       },
     })
@@ -125,8 +125,8 @@ class Group extends TestGroup {
   }
 
   send(command: Submitted, name = 'root'): void {
-    const called: Submitted = ['$as', [{ name, role: 'client' }, ...command]]
-    const [outcome] = this.applyCommands([called], { timeMs: this.replicated.timeMs }).outcomes
+    const attributed: Submitted = ['$as', [{ name, role: 'client' }, ...command]]
+    const [outcome] = this.applyCommands([attributed], { timeMs: this.replicated.timeMs }).outcomes
     is(outcome?.type, 'result')
   }
 
@@ -158,7 +158,6 @@ class Group extends TestGroup {
 
     // A copy with a seeded fault cannot encode the tables of the original.
     if (replicated instanceof ReplicatedState) replicated.restore(replicated.snapshot())
-
     equal(describe(), before)
 
     const endMs = replicated.timeMs + ms
@@ -166,8 +165,9 @@ class Group extends TestGroup {
     for (let ticks = 0; ; ticks++) {
       ok(ticks < 1_000, 'the timers spin')
 
-      const found = replicated.cronSearches(100).map(searchCron)
-      if (found.length > 0) this.send(['$cron', found])
+      const searchResults = replicated.cronSearches(100).map(searchCron)
+      if (searchResults.length > 0) this.send(['$cron', searchResults])
+
       const { nextTimerMs } = replicated
       if (nextTimerMs === null || nextTimerMs > endMs) return ticks
       this.apply(tick(nextTimerMs))
@@ -191,23 +191,23 @@ testRule(
     for (const load of Object.keys(loads) as (keyof typeof loads)[]) {
       for (const chain of chains) {
         const group = new Group({ State })
-        const what = `${load} through ${chain}`
+        const label = `${load} through ${chain}`
 
         group.start('user:ann', { chain, load }, 24)
         group.pass(chain.includes('cron') ? 30_000 : 5_000)
-        ok(group.finished.length < 20, what)
-        is(group.finished.length + group.postponed, 24, what)
+        ok(group.finished.length < 20, label)
+        is(group.finished.length + group.postponed, 24, label)
 
         group.start('root', { chain: [], load })
         group.free()
         group.pass(3_000)
-        equal([group.finished.length, group.postponed], [25, 0], what)
+        equal([group.finished.length, group.postponed], [25, 0], label)
       }
     }
   },
 )
 
-test("expiries of leases, done, and the timers of other callers do not wait for the users' share", () => {
+test("lease expiries, done callbacks and other callers' timers do not wait for the users' share", () => {
   const group = new Group()
 
   group.start('user:ann', { chain: ['lease'], load: 'effects' })
@@ -222,7 +222,7 @@ test("expiries of leases, done, and the timers of other callers do not wait for 
 
 testRule(
   test,
-  'the limits on counts fail no function that cannot be tried again',
+  'count limits never fail a function that cannot be retried',
   'counts-drop-expiries',
   (State) => {
     const plans = [
@@ -231,6 +231,7 @@ testRule(
       ['root', ['lease']],
       ['root', ['lease', 'done']],
     ] as const
+
     for (const load of ['effects', 'timers'] as const) {
       for (const [name, chain] of plans) {
         const group = new Group({ State })
@@ -254,7 +255,7 @@ testRule(
   (State) => {
     for (const load of ['effects', 'timers'] as const) {
       for (const chain of chains) {
-        const what = `${load} through ${chain}`
+        const label = `${load} through ${chain}`
         const group = new Group({ State, timersMax: 100 })
         group.start('root', { chain, load }, 30)
         // A full memory must not stop these timers.
@@ -262,12 +263,12 @@ testRule(
 
         group.pass(chain.includes('cron') ? 30_000 : 5_000)
         // The limits have room for 20 loads, less what the chains' own timers take.
-        ok(group.finished.length >= 17 && group.finished.length <= 20, what)
-        is(group.finished.length + group.postponed, 30, what)
+        ok(group.finished.length >= 17 && group.finished.length <= 20, label)
+        is(group.finished.length + group.postponed, 30, label)
 
         group.free()
         group.pass(3_000)
-        equal([group.finished.length, group.postponed], [30, 0], what)
+        equal([group.finished.length, group.postponed], [30, 0], label)
       }
     }
   },
@@ -348,25 +349,27 @@ test('postponed timers all run without a pause once there is room', () => {
 test("a user's timer that exceeds the share on its own fails once, however full the share is", () => {
   for (const load of ['effects', 'timers'] as const) {
     for (const others of [0, 1, 15]) {
-      const what = `${load} beside ${others} others`
+      const label = `${load} beside ${others} others`
       const group = new Group({ stateBytesMax: 1e9 })
       group.start('user:bob', { chain: [], load }, others)
       group.start('user:ann', { chain: ['after'], load, times: 17 })
+
       const { replicated } = group
       const { failures } = replicated.apply(replicated.index + 1, tick(2_000), incarnation(1))
-      equal([failures.length, group.postponed], [1, 0], what)
+      equal([failures.length, group.postponed], [1, 0], label)
 
       group.start('user:ann', { chain: ['after'], load, times: 16 })
       group.pass(2_000)
-      is(group.postponed, Math.min(others, 1), what)
+      is(group.postponed, Math.min(others, 1), label)
+
       group.free()
       group.pass(1_000)
-      equal([group.finished.length, group.postponed], [others + 1, 0], what)
+      equal([group.finished.length, group.postponed], [others + 1, 0], label)
     }
   }
 })
 
-test('postponed timers take turns, keep their due time, and can be cancelled', () => {
+test('postponed timers are retried round-robin, keep their due time, and can be cancelled', () => {
   const group = new Group({ timersMax: 1_000, stateBytesMax: 1e9 })
 
   group.fillEffects()
@@ -401,7 +404,7 @@ test('a postponed cron timer runs once for its time, even if the clocks are set 
   }
 })
 
-test("a user's timer stays a user's in a migration, even if that replaces it", () => {
+test("a user's timer still counts against the share after a migration, even one that replaces it", () => {
   const group = new Group()
 
   group.fillEffects()

@@ -43,7 +43,7 @@ export const box = defineMachine({
   version: 1,
   initial: (): Box => ({ list: [], seats: new Table([['z9', seat('house')]]), sold: 0 }),
   timers: { sell },
-  reducers: { sell, act: (state, place: number, context) => acts[place]?.(state, context) },
+  reducers: { sell, act: (state, index: number, context) => acts[index]?.(state, context) },
   onMembership(state, { joined }) {
     for (const { nodeid } of joined) state.seats.set(`node ${nodeid}`, seat('node'))
   },
@@ -76,9 +76,9 @@ export class BoxOffice extends TestGroup<StateOf<typeof box>> {
    * Applies one command that runs all these functions. Returns the result of the last function, or the
    * outcome if the command is rejected. Throws an error if the command fails.
    */
-  act(...all: readonly Act[]): unknown {
-    const place = acts.push((state, context) => all.map((act) => act(state, context)).at(-1)) - 1
-    const [outcome] = throwFailure(this.submit(['act', place])).outcomes
+  act(...steps: readonly Act[]): unknown {
+    const index = acts.push((state, context) => steps.map((act) => act(state, context)).at(-1)) - 1
+    const [outcome] = throwFailure(this.submit(['act', index])).outcomes
     return outcome?.type === 'result' ? outcome.result : outcome
   }
 }

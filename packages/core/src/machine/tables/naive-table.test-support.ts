@@ -60,6 +60,7 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
 
   update(key: string, change: (value: Value) => Value | undefined): Value | undefined {
     if (!this.has(key)) return undefined
+
     const draft = decode(encode(this.get(key))) as Value
     this.set(key, change(draft) ?? draft)
     return this.get(key)
@@ -86,8 +87,8 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
   }
 
   range({ from = '', below, reverse = false, limit }: TableRange = {}): Iterable<[string, Value]> {
-    const within = this.#sorted().filter(([key]) => key >= from && (below === undefined || key < below))
-    return (reverse ? within.reverse() : within).slice(0, limit)
+    const matches = this.#sorted().filter(([key]) => key >= from && (below === undefined || key < below))
+    return (reverse ? matches.reverse() : matches).slice(0, limit)
   }
 
   count(range: TableRange): number {
@@ -98,8 +99,8 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
     prefix: string,
     { reverse = false, limit }: { reverse?: boolean; limit?: number } = {},
   ): Iterable<[string, Value]> {
-    const within = this.#sorted().filter(([key]) => key.startsWith(prefix))
-    return (reverse ? within.reverse() : within).slice(0, limit)
+    const matches = this.#sorted().filter(([key]) => key.startsWith(prefix))
+    return (reverse ? matches.reverse() : matches).slice(0, limit)
   }
 
   where(
@@ -107,27 +108,29 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
     key: IndexKey,
     { reverse, limit }: { reverse: boolean; limit: number },
   ): Iterable<[string, Value]> {
-    const within = this.#items(index).filter(([by]) => by === key)
-    return (reverse ? within.reverse() : within).slice(0, limit).map(([, entry]) => entry)
+    const matches = this.#items(index).filter(([indexKey]) => indexKey === key)
+    return (reverse ? matches.reverse() : matches).slice(0, limit).map(([, entry]) => entry)
   }
 
   whereRange(
     index: string,
     { from, below, reverse, limit }: TableRange<IndexKey> = {},
   ): Iterable<[string, Value]> {
-    const within = this.#items(index).filter(
-      ([by]) => (from === undefined || order(by, from) >= 0) && (below === undefined || order(by, below) < 0),
+    const matches = this.#items(index).filter(
+      ([indexKey]) =>
+        (from === undefined || compareKeys(indexKey, from) >= 0) &&
+        (below === undefined || compareKeys(indexKey, below) < 0),
     )
-    return (reverse ? within.reverse() : within).slice(0, limit).map(([, entry]) => entry)
+    return (reverse ? matches.reverse() : matches).slice(0, limit).map(([, entry]) => entry)
   }
 
   /** Returns each index key with its entry, in order. */
   #items(index: string): [IndexKey, [string, Value]][] {
     const items = this.#sorted().flatMap((entry): [IndexKey, [string, Value]][] => {
       const keys = this.#indexes[index]?.(entry[1]) ?? []
-      return [...new Set([keys].flat() as IndexKey[])].map((by) => [by, entry])
+      return [...new Set([keys].flat() as IndexKey[])].map((indexKey) => [indexKey, entry])
     })
-    return items.sort(([a], [b]) => order(a, b))
+    return items.sort(([a], [b]) => compareKeys(a, b))
   }
 
   #sorted(): [string, Value][] {
@@ -135,7 +138,7 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
   }
 }
 
-function order(a: IndexKey, b: IndexKey): number {
+function compareKeys(a: IndexKey, b: IndexKey): number {
   if (typeof a !== typeof b) return typeof a < typeof b ? -1 : 1
   if (a < b) return -1
   return a > b ? 1 : 0

@@ -12,7 +12,7 @@ import { ReplicatedState } from '../state/replicated-state.ts'
 import { type Act, type Box, BoxOffice, type Seat, seat } from './box-office.test-support.ts'
 import { Table } from './table.ts'
 
-const test = suite('tables of a state')
+const test = suite('tables in the state')
 const one = incarnation(1)
 
 const reject: Act = () => {
@@ -61,14 +61,14 @@ test('a rejection undoes all writes of its command, even in the middle of a batc
   const office = new BoxOffice()
   const untouched = new BoxOffice()
 
-  for (const each of [office, untouched]) each.sell('a1')
+  for (const replica of [office, untouched]) replica.sell('a1')
   const { state } = office.replicated
   const spoil: Act = ({ seats }) => {
     seats.set('a1', seat('thief')).set('a1', seat('thief again')).set('new', seat('new'))
     seats.delete('z9')
     seats.delete('new')
     seats.update('node 1', (value) => void value.tags.push('spoiled'))
-    for (let at = 0; at < 100; at++) seats.set(`x${at}`, seat('x'))
+    for (let index = 0; index < 100; index++) seats.set(`x${index}`, seat('x'))
   }
 
   office.act(spoil, reject)
@@ -102,17 +102,16 @@ test('a rejection undoes clear(), even between other writes', () => {
     ({ seats }) => void seats.set('a3', seat('thief')).delete('z9'),
     reject,
   )
-
   untouched.act(reject)
   assert.is(office.replicated.state, state)
   assert.is(office.replicated.digest(), untouched.replicated.digest())
   assert.equal(office.keys, ['node 1', 'z9'])
 
-  const cleared: Act = ({ seats }) => seats.clear()
-  assert.match(errorOf(() => office.act(cleared, crash)).message, /a bug/)
+  const clear: Act = ({ seats }) => seats.clear()
+  assert.match(errorOf(() => office.act(clear, crash)).message, /a bug/)
 
   const encoder = office.replicated.captureSnapshot()
-  office.act(cleared)
+  office.act(clear)
   assert.equal([office.keys, state.seats.size], [[], 2])
 
   const captured = new BoxOffice()
@@ -124,7 +123,6 @@ test('a rejection undoes clear(), even between other writes', () => {
 test('a command that fails leaves all tables as they were', () => {
   const office = new BoxOffice()
   const { state } = office.replicated
-
   const write: Act = ({ seats }) => void seats.set('a1', seat('x')).delete('z9')
 
   assert.match(errorOf(() => office.act(write, crash)).message, /a bug/)
@@ -207,11 +205,10 @@ function rejectWith(data: unknown): never {
   throw new Rejection('no', 'no', data)
 }
 
-test('a command fails if it makes, moves, removes or returns a table', () => {
+test('a command fails if it creates, moves, removes or returns a table', () => {
   for (const guard of [true, false]) {
     for (const [name, act, message] of misplaced) {
       const office = new BoxOffice(guard)
-
       const { state } = office.replicated
 
       assert.match(
@@ -222,6 +219,7 @@ test('a command fails if it makes, moves, removes or returns a table', () => {
       assert.is(office.replicated.state, state, name)
     }
   }
+
   assert.match(
     errorOf(() => encodeCommand('sell', new Table())).message,
     /'sell'.*is a Table, which can only/,
@@ -239,13 +237,13 @@ test('the error for a value that cannot be stored names its table and key', () =
 })
 
 test('a command that changes a date in a table fails, whichever method returned the date', () => {
-  const dated = (): BoxOffice => {
+  const createOfficeWithDate = (): BoxOffice => {
     const office = new BoxOffice()
     office.act(({ seats }) => void seats.set('a1', { ...seat('x'), at: new Date(5) }))
     return office
   }
 
-  const reach: Act[] = [
+  const mutations: Act[] = [
     ({ seats }) => seats.get('a1')?.at?.setTime(9),
     ({ seats }) => seats.first()?.[1].at?.setTime(9),
     ({ seats }) => [...seats].map(([, { at }]) => at?.setTime(9)),
@@ -253,8 +251,8 @@ test('a command that changes a date in a table fails, whichever method returned 
     ({ seats }) => seats.update('a1', (value) => void Object.assign(value, { holder: 'y' }))?.at?.setTime(9),
   ]
 
-  for (const act of reach) {
-    const office = dated()
+  for (const act of mutations) {
+    const office = createOfficeWithDate()
     const restored = new BoxOffice()
 
     restored.replicated.restore(office.replicated.snapshot())
@@ -263,9 +261,9 @@ test('a command that changes a date in a table fails, whichever method returned 
     // ignored.
     restored.act(() => 0)
 
-    for (const each of [office, restored]) {
-      assert.match(errorOf(() => each.act(act)).message, /A Date of the state was written into/)
-      assert.is(each.seats.get('a1')?.at?.getTime(), 5)
+    for (const replica of [office, restored]) {
+      assert.match(errorOf(() => replica.act(act)).message, /A Date of the state was written into/)
+      assert.is(replica.seats.get('a1')?.at?.getTime(), 5)
     }
   }
 })
@@ -274,24 +272,28 @@ test('if a reducer changes an object that it has passed to set, the table does n
   const office = new BoxOffice()
 
   office.act(({ seats }) => {
-    const made = { ...seat('x'), at: new Date(5) }
-    seats.set('a1', made)
-    made.at.setTime(9)
-    made.tags.push('late')
+    const newSeat = { ...seat('x'), at: new Date(5) }
+    seats.set('a1', newSeat)
+    newSeat.at.setTime(9)
+    newSeat.tags.push('late')
   })
 
   assert.equal(office.seats.get('a1'), { ...seat('x'), at: new Date(5) })
 })
 
 test('a table is frozen and not a draft, on every replica', () => {
-  const look: Act = ({ seats }) => [isDraft(seats), Object.isFrozen(seats), Object.isFrozen(seats.get('z9'))]
+  const inspectTable: Act = ({ seats }) => [
+    isDraft(seats),
+    Object.isFrozen(seats),
+    Object.isFrozen(seats.get('z9')),
+  ]
   const office = new BoxOffice()
   const restored = new BoxOffice()
 
   restored.replicated.restore(office.replicated.snapshot())
 
   assert.equal(
-    [office.act(look), restored.act(look)],
+    [office.act(inspectTable), restored.act(inspectTable)],
     [
       [false, true, true],
       [false, true, true],
@@ -301,22 +303,24 @@ test('a table is frozen and not a draft, on every replica', () => {
 
 const shared = new Table<Seat>([['a1', seat('shared')]])
 
-const ungrown = defineMachine({
+const withoutTable = defineMachine({
   name: 'grown',
   version: 1,
   initial: () => ({ names: { a1: 'ann', b1: 'bob' } }),
   reducers: {},
 })
+
 const withTable = defineMachine({
   name: 'grown',
   version: 2,
-  previous: ungrown,
+  previous: withoutTable,
   initial: () => ({ seats: shared }),
   migrate: ({ names }) => ({
     seats: new Table(Object.entries(names).map(([name, holder]) => [name, seat(holder)])),
   }),
   reducers: {},
 })
+
 const withTwoTables = defineMachine({
   name: 'grown',
   version: 3,
@@ -326,7 +330,7 @@ const withTwoTables = defineMachine({
   reducers: { sell: ({ places }, name: string) => void places.set(name, seat(name)) },
 })
 
-test('a migration can make, rename and copy tables', () => {
+test('a migration can create, rename and copy tables', () => {
   const replicated = new ReplicatedState(withTwoTables)
 
   replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
@@ -374,13 +378,14 @@ test('if initial() uses one constant table for two properties, each property of 
   assert.equal([first?.state.places.size, first?.state.archive.size, second?.state.places.size], [2, 1, 1])
 })
 
-test('a table below the top level of the initial state is refused', () => {
+test('a table below the top level of the initial state is rejected', () => {
   const machine = defineMachine({
     name: 'deep',
     version: 1,
     initial: () => ({ in: { seats: new Table() } }),
     reducers: {},
   })
+
   assert.match(
     errorOf(() => new ReplicatedState(machine)).message,
     /initial state: .*\.in\.seats is a Table, which/,

@@ -1,4 +1,4 @@
-// Indexes of tables, also after rejections, snapshots and migrations.
+// Table indexes, and how they behave across rejections, snapshots and migrations.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -18,7 +18,7 @@ import {
 import { ReplicatedState } from '../state/replicated-state.ts'
 import { type ReadonlyTable, Table } from './table.ts'
 
-const test = suite('indexes of tables')
+const test = suite('table indexes')
 
 interface Job {
   readonly status: 'waiting' | 'failed' | 'broken'
@@ -53,7 +53,7 @@ test('where returns the entries under an index key, in the order of their keys',
   assert.equal([...table.where('dueMs', 4)], [['a', job('failed', 4)]])
 })
 
-test('where returns a range in the order of the index, and leaves out entries without an index key', () => {
+test('whereRange returns entries in index order, and omits those without an index key', () => {
   const table = jobs()
 
   assert.is(keysOf(table.whereRange('dueMs')), 'adc')
@@ -76,7 +76,7 @@ test('an entry is found once by each of its index keys', () => {
   assert.is(keysOf(table.whereRange('tag')), '')
 })
 
-test('an iteration over an index does not show changes that are made meanwhile', () => {
+test('an index iterator does not see changes made during the iteration', () => {
   const table = jobs()
   const found = table.where('status', 'failed')
 
@@ -171,7 +171,7 @@ const scheduler = defineMachine({
 
 type Scheduler = StateOf<typeof scheduler>
 
-function begun(): ReplicatedState<Scheduler> {
+function startScheduler(): ReplicatedState<Scheduler> {
   const replicated = startedState(scheduler)
   submit(replicated, ['add', ['a', job('failed')]], ['add', ['b', job('waiting')]])
   return replicated
@@ -182,6 +182,7 @@ const nextNumbers = new WeakMap<object, number>()
 function submit(replicated: ReplicatedState<Scheduler>, ...sent: readonly Submitted[]): unknown {
   const first = nextNumbers.get(replicated) ?? 1
   nextNumbers.set(replicated, first + sent.length)
+
   const { outcomes } = throwFailure(
     replicated.apply(replicated.index + 1, commands(sent, { first, lowest: first }), one),
   )
@@ -189,30 +190,31 @@ function submit(replicated: ReplicatedState<Scheduler>, ...sent: readonly Submit
   return last?.type === 'result' ? last.result : last?.type
 }
 
-const failed = ({ state }: ReplicatedState<Scheduler>): string => keysOf(state.jobs.where('status', 'failed'))
+const listFailed = ({ state }: ReplicatedState<Scheduler>): string =>
+  keysOf(state.jobs.where('status', 'failed'))
 
-test('a rejection also undoes changes of indexes, and earlier states keep their indexes', () => {
-  const replicated = begun()
+test('a rejection also undoes index changes, and earlier states keep their indexes', () => {
+  const replicated = startScheduler()
 
   const { state } = replicated
   assert.is(submit(replicated, ['addAndReject', ['c', job('failed')]]), 'rejected')
-  assert.is(failed(replicated), 'a')
+  assert.is(listFailed(replicated), 'a')
 
   submit(replicated, ['add', ['b', job('failed')]], ['addAndReject', ['b', job('waiting')]])
-  assert.is(failed(replicated), 'ab')
+  assert.is(listFailed(replicated), 'ab')
   assert.is(keysOf(state.jobs.where('status', 'failed')), 'a')
 })
 
-test('if a function of an index throws, the command fails, and the entry stays as it was', () => {
-  const replicated = begun()
+test('if an index function throws, the command fails and the entry is unchanged', () => {
+  const replicated = startScheduler()
 
   assert.match(errorOf(() => submit(replicated, ['add', ['a', job('broken')]])).message, /a bug/)
   assert.is(submit(replicated, ['addOrIgnore', ['a', job('broken')]]), 'ignored')
-  assert.equal([replicated.state.jobs.get('a'), failed(replicated)], [job('failed'), 'a'])
+  assert.equal([replicated.state.jobs.get('a'), listFailed(replicated)], [job('failed'), 'a'])
 })
 
-test('the determinism guard watches the functions of indexes', () => {
-  const replicated = begun()
+test('the determinism guard applies to index functions', () => {
+  const replicated = startScheduler()
 
   assert.match(
     errorOf(() => submit(replicated, ['add', ['c', job('failed', 1, 'random')]])).message,
@@ -231,25 +233,28 @@ test('the determinism guard watches the functions of indexes', () => {
     addedMs = 0
   }
 
-  assert.is(failed(replicated), 'a')
+  assert.is(listFailed(replicated), 'a')
 })
 
-test('a reducer cannot make an index', () => {
-  assert.match(errorOf(() => submit(begun(), ['makeIndex'])).message, /A reducer cannot make a Table/)
+test('a reducer cannot create an index', () => {
+  assert.match(
+    errorOf(() => submit(startScheduler(), ['makeIndex'])).message,
+    /A reducer cannot make a Table/,
+  )
 })
 
 test('a restored table has its indexes', () => {
-  const replicated = begun()
+  const replicated = startScheduler()
   const restored = new ReplicatedState(scheduler)
 
   restored.restore(replicated.snapshot())
   nextNumbers.set(restored, 3)
-  for (const each of [replicated, restored]) submit(each, ['add', ['c', job('failed')]])
+  for (const replica of [replicated, restored]) submit(replica, ['add', ['c', job('failed')]])
 
-  assert.equal([failed(restored), restored.digest()], ['ac', replicated.digest()])
+  assert.equal([listFailed(restored), restored.digest()], ['ac', replicated.digest()])
 })
 
-const ungrown = defineMachine({
+const original = defineMachine({
   name: 'growing',
   version: 1,
   initial: () => ({
@@ -265,7 +270,7 @@ const ungrown = defineMachine({
 const reshaped = defineMachine({
   name: 'growing',
   version: 2,
-  previous: ungrown,
+  previous: original,
   initial: () => ({
     jobs: new Table<{ state: string }>().indexedBy({ status: ({ state }) => `${state}er!` }),
   }),
@@ -278,7 +283,7 @@ const reshaped = defineMachine({
 const reindexed = defineMachine({
   name: 'growing',
   version: 2,
-  previous: ungrown,
+  previous: original,
   initial: () => ({
     jobs: new Table<{ meta: { status: string } }>().indexedBy({
       status: ({ meta }): string => `${meta.status}er!`,
@@ -293,7 +298,8 @@ for (const [name, machine] of Object.entries({
 })) {
   test(`after a migration ${name}, a table has the indexes of the new version`, () => {
     type State = { readonly jobs: ReadonlyTable<unknown, { status: string }> }
-    const find = ({ jobs }: State) => ['old', 'older!'].map((each) => keysOf(jobs.where('status', each)))
+    const find = ({ jobs }: State) => ['old', 'older!'].map((status) => keysOf(jobs.where('status', status)))
+
     const replicated = new ReplicatedState<State>(machine)
     replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
     const { state } = replicated

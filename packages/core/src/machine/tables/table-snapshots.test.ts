@@ -22,13 +22,14 @@ const test = suite('tables in snapshots')
 
 const unlogged = { record: () => undefined }
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
-const treeOf = (...keys: readonly string[]): TableTree =>
+const createTree = (...keys: readonly string[]): TableTree =>
   internalsOf(new Table(keys.map((key) => [key, key.length]))).tree
-const encoded = (table: TableTree): Uint8Array => joined(new ChunkEncoder(table.snapshot()), () => 7)
+const encodeTable = (table: TableTree): Uint8Array => joined(new ChunkEncoder(table.snapshot()), () => 7)
 
-function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
+function decodeTable(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
   const decoder = new ChunkDecoder()
-  for (let at = 0; at < bytes.length; at += chunkBytes) decoder.add(bytes.subarray(at, at + chunkBytes))
+  for (let offset = 0; offset < bytes.length; offset += chunkBytes)
+    decoder.add(bytes.subarray(offset, offset + chunkBytes))
   return decoder.finish() as TableTree
 }
 
@@ -57,9 +58,8 @@ const tableless =
   '008c0286016e0186046c6973748b028601618d018601628a0000000000001440'
 
 test('the encoded form of a table has not changed', () => {
-  const table = treeOf('a1', '', '😀')
-
-  const bytes = hex(encoded(table))
+  const table = createTree('a1', '', '😀')
+  const bytes = hex(encodeTable(table))
 
   assert.is(bytes.slice(0, 4), '9003')
   assert.is(bytes, golden)
@@ -67,21 +67,21 @@ test('the encoded form of a table has not changed', () => {
 
 test('chunks of any length decode to the same table, with its hash', () => {
   const table = internalsOf(
-    new Table([...Array(100).keys()].map((at) => [`k${at}`, at % 3 ? [at] : undefined])),
+    new Table([...Array(100).keys()].map((index) => [`k${index}`, index % 3 ? [index] : undefined])),
   ).tree
-  const bytes = encoded(table)
+  const bytes = encodeTable(table)
 
   for (const chunkBytes of [1, 2, 3, 7, 100, bytes.length]) {
-    const again = decoded(bytes, chunkBytes)
+    const restored = decodeTable(bytes, chunkBytes)
 
-    assert.equal([...again.pairs()], [...table.pairs()])
-    assert.equal([again.size, again.hash], [table.size, table.hash])
-    assert.is(hex(encoded(again)), hex(bytes))
+    assert.equal([...restored.pairs()], [...table.pairs()])
+    assert.equal([restored.size, restored.hash], [table.size, table.hash])
+    assert.is(hex(encodeTable(restored)), hex(bytes))
   }
 })
 
-test('encode and decode refuse tables, which only snapshots can contain', () => {
-  const bytes = encoded(treeOf('a'))
+test('encode and decode reject tables, which only snapshots can contain', () => {
+  const bytes = encodeTable(createTree('a'))
 
   for (const chunk of [bytes, bytes.subarray(0, 1)]) {
     const { code, message } = errorOf(() => decode(chunk))
@@ -89,10 +89,10 @@ test('encode and decode refuse tables, which only snapshots can contain', () => 
     assert.match(message, /no value starts with 144/)
   }
 
-  assert.is(errorOf(() => encode(treeOf('a'))).code, 'Unserializable')
+  assert.is(errorOf(() => encode(createTree('a'))).code, 'Unserializable')
 })
 
-test('damaged tables are refused', () => {
+test('damaged tables are rejected', () => {
   const head = (...numbers: unknown[]) => [Uint8Array.of(0x90), ...numbers.map(encode)]
   const damaged: readonly (readonly [Uint8Array[], RegExp])[] = [
     [head(2, 0, 0, 0, 'b', 1, 'a', 1), /the keys of a table are out of order/],
@@ -106,9 +106,9 @@ test('damaged tables are refused', () => {
   ]
 
   for (const [parts, message] of damaged) {
-    const { code, message: said } = errorOf(() => decoded(Buffer.concat(parts)))
+    const { code, message: actual } = errorOf(() => decodeTable(Buffer.concat(parts)))
     assert.is(code, 'Malformed')
-    assert.match(said, message)
+    assert.match(actual, message)
   }
 })
 
@@ -132,7 +132,6 @@ test('the encoded form of a snapshot without tables has not changed', () => {
     [17, 'VersionTooNew'],
   ] as const) {
     const other = encode(['quorate-state', format])
-
     const { code, message } = errorOf(() => replicated.restore(other))
 
     assert.is(code, expected)
@@ -141,34 +140,37 @@ test('the encoded form of a snapshot without tables has not changed', () => {
 })
 
 test('a chunk reads only as much of a table as it needs', () => {
-  let read = 0
+  let readCount = 0
 
   class Counted extends TableTree {
     override *packedPairs(): ReturnType<TableTree['packedPairs']> {
       for (const pair of super.packedPairs()) {
-        read += 1
+        readCount += 1
         yield pair
       }
     }
   }
 
   const table = new Counted()
-  for (let at = 1000; at < 9999; at++) table.set(copyRow(`k${at}`, 'x'.repeat(91)), unlogged)
+  for (let index = 1000; index < 9999; index++) table.set(copyRow(`k${index}`, 'x'.repeat(91)), unlogged)
   const encoder = new ChunkEncoder(table)
-  assert.is(read, 0)
+  assert.is(readCount, 0)
 
   encoder.next(1000)
-  assert.ok(read >= 9 && read <= 11, String(read))
+  assert.ok(readCount >= 9 && readCount <= 11, String(readCount))
 
   encoder.next(10_000)
-  assert.ok(read >= 109 && read <= 111, String(read))
+  assert.ok(readCount >= 109 && readCount <= 111, String(readCount))
 })
 
 /** Returns a value of 100 to 800 bytes. Some of these values are longer than a chunk. */
-const large = (at: number): unknown => ({ at, list: [new Date(at), 'x'.repeat(100 + (at % 7) * 100)] })
+const large = (index: number): unknown => ({
+  at: index,
+  list: [new Date(index), 'x'.repeat(100 + (index % 7) * 100)],
+})
 
 /** Encodes a table in chunks, and decodes them. Overwrites each decoded chunk, as a transport may do. */
-function restoredFrom(table: TableTree, chunkBytes: number): TableTree {
+function roundTrip(table: TableTree, chunkBytes: number): TableTree {
   const decoder = new ChunkDecoder()
   const encoder = new ChunkEncoder(table.snapshot())
 
@@ -184,29 +186,31 @@ function restoredFrom(table: TableTree, chunkBytes: number): TableTree {
 }
 
 test('a restored table can be read, saved and changed in any order', () => {
-  const table = internalsOf(new Table([...Array(200).keys()].map((at) => [`k${1000 + at}`, large(at)]))).tree
-  const bytes = hex(encoded(table))
+  const table = internalsOf(
+    new Table([...Array(200).keys()].map((index) => [`k${1000 + index}`, large(index)])),
+  ).tree
+  const bytes = hex(encodeTable(table))
 
   for (const chunkBytes of [300, 1000, 1e6]) {
-    const again = restoredFrom(table, chunkBytes)
+    const restored = roundTrip(table, chunkBytes)
 
-    assert.is(hex(encoded(again)), bytes, 'before any value was read')
+    assert.is(hex(encodeTable(restored)), bytes, 'before any value was read')
 
-    const value = again.get('k1003')
+    const value = restored.get('k1003')
     assert.equal(value, large(3))
     assert.ok(Object.isFrozen(value) && Object.isFrozen((value as { list: unknown }).list))
-    assert.is(again.get('k1003'), value)
-    assert.is(again.snapshot().get('k1003'), value)
-    assert.is(hex(encoded(again)), bytes, 'after one value was read')
+    assert.is(restored.get('k1003'), value)
+    assert.is(restored.snapshot().get('k1003'), value)
+    assert.is(hex(encodeTable(restored)), bytes, 'after one value was read')
 
     const log: (() => void)[] = []
-    again.set(copyRow('k1004', 'other'), { record: (undo) => void log.push(undo) })
+    restored.set(copyRow('k1004', 'other'), { record: (undo) => void log.push(undo) })
     log[0]?.()
-    again.set(copyRow('k1005', large(6)), unlogged)
-    again.set(copyRow('k1005', large(5)), unlogged)
-    assert.equal([again.hash], [table.hash])
-    assert.equal([...again.pairs()], [...table.pairs()])
-    assert.is(hex(encoded(again)), bytes, 'after all values were read')
+    restored.set(copyRow('k1005', large(6)), unlogged)
+    restored.set(copyRow('k1005', large(5)), unlogged)
+    assert.equal([restored.hash], [table.hash])
+    assert.equal([...restored.pairs()], [...table.pairs()])
+    assert.is(hex(encodeTable(restored)), bytes, 'after all values were read')
   }
 })
 
@@ -265,7 +269,7 @@ test('the hash of a table does not depend on the order of writes, nor on whether
   const office = new BoxOffice()
   const restored = new BoxOffice()
   const reversed = new BoxOffice()
-  const names = [...Array(50).keys()].map((at) => `s${at}`)
+  const names = [...Array(50).keys()].map((index) => `s${index}`)
 
   office.sell(...names)
   reversed.sell(...[...names].reverse())
@@ -273,7 +277,7 @@ test('the hash of a table does not depend on the order of writes, nor on whether
 
   restored.replicated.restore(office.replicated.snapshot())
   const body = commands([['sell', { seat: 's3', holder: 'again' }]], { first: 51, lowest: 51 })
-  for (const each of [office, restored]) each.apply(body)
+  for (const replica of [office, restored]) replica.apply(body)
   assert.is(office.replicated.digest(), restored.replicated.digest())
   assert.is.not(fingerprint(office), fingerprint(reversed))
 })
@@ -281,44 +285,51 @@ test('the hash of a table does not depend on the order of writes, nor on whether
 unlessSample(test)(
   'tables with any difference have different hashes, and equal tables have equal ones',
   () => {
-    const base = [...Array(300).keys()].map((at): [string, unknown] => [
-      `k${at}`,
-      at % 7 === 0 ? { n: at } : `v${at}`,
+    const base = [...Array(300).keys()].map((index): [string, unknown] => [
+      `k${index}`,
+      index % 7 === 0 ? { n: index } : `v${index}`,
     ])
     const hash = (table: Table<unknown>): string => {
       const { low, high } = internalsOf(table).tree.hash
       return `${low} ${high}`
     }
+
     const table = new Table(base)
     const known = new Map([[hash(table), 'the table itself']])
-    for (const [at, [key, value]] of base.entries()) {
-      const [other, otherValue] = base[(at + 1) % base.length] as [string, unknown]
-      const differences: readonly (readonly [string, (of: Table<unknown>) => void])[] = [
-        ['without', (of) => void of.delete(key)],
+
+    for (const [index, [key, value]] of base.entries()) {
+      const [other, otherValue] = base[(index + 1) % base.length] as [string, unknown]
+      const differences: readonly (readonly [string, (target: Table<unknown>) => void])[] = [
+        ['without', (target) => void target.delete(key)],
         [
           'another value',
-          (of) => void of.set(key, typeof value === 'string' ? `${value.slice(0, -1)}\u0000` : { n: at ^ 1 }),
+          (target) =>
+            void target.set(
+              key,
+              typeof value === 'string' ? `${value.slice(0, -1)}\u0000` : { n: index ^ 1 },
+            ),
         ],
-        ['another type', (of) => void of.set(key, [value])],
-        ['a negative 0', (of) => void of.set(key, -0)],
-        ['a 0', (of) => void of.set(key, 0)],
-        ['undefined', (of) => void of.set(key, undefined)],
-        ['twice', (of) => void of.set(`${key}'`, value)],
-        ['swapped', (of) => void of.set(key, otherValue).set(other, value)],
-        ['moved', (of) => of.delete(key) && of.set(`${key}"`, value)],
+        ['another type', (target) => void target.set(key, [value])],
+        ['a negative 0', (target) => void target.set(key, -0)],
+        ['a 0', (target) => void target.set(key, 0)],
+        ['undefined', (target) => void target.set(key, undefined)],
+        ['twice', (target) => void target.set(`${key}'`, value)],
+        ['swapped', (target) => void target.set(key, otherValue).set(other, value)],
+        ['moved', (target) => target.delete(key) && target.set(`${key}"`, value)],
       ]
 
       for (const [name, change] of differences) {
         const changed = new Table([...table])
-
         change(changed)
-        const what = `${name} ${key}`
-        assert.not(known.has(hash(changed)), `${what} has the same hash as ${known.get(hash(changed))}`)
 
-        known.set(hash(changed), what)
-        for (const [back, was] of base) if (changed.get(back) !== was) changed.set(back, was)
+        const label = `${name} ${key}`
+        assert.not(known.has(hash(changed)), `${label} has the same hash as ${known.get(hash(changed))}`)
+
+        known.set(hash(changed), label)
+        for (const [baseKey, baseValue] of base)
+          if (changed.get(baseKey) !== baseValue) changed.set(baseKey, baseValue)
         for (const added of [`${key}'`, `${key}"`]) changed.delete(added)
-        assert.is(hash(changed), hash(table), `${what}, then undone`)
+        assert.is(hash(changed), hash(table), `${label}, then undone`)
       }
     }
   },
@@ -350,6 +361,7 @@ test('a write into a table changes the digest, even if the rest of the state is 
   })
   office.replicated.digest()
   office.sell('a1')
+
   const restored = new BoxOffice()
   restored.replicated.restore(office.replicated.snapshot())
   office.act(({ seats }) => seats.delete('a1'))
@@ -373,6 +385,7 @@ test('after many changes, the hash equals that of a new table with the same entr
   office.act(({ seats }) => seats.clear())
   office.sell('c', 'b', 'c')
   office.act(({ seats }) => seats.delete('b'))
+
   const { tree: live } = internalsOf(office.seats)
   const rebuilt = new TableTree()
   for (const [key, value] of live.pairs()) rebuilt.set(copyRow(key, value), unlogged)

@@ -11,54 +11,54 @@ const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] => [...
 
 /** Keys in the order of their UTF-16 code units. */
 const sorted = ['', 'B', 'a', 'a1', 'a10', 'a2', 'ab', 'b', 'é', '\ud800', '😀', '\uffff', '\uffff\uffff']
-const table = (): Table<number> => new Table([...sorted].reverse().map((key, at) => [key, at]))
+const createTable = (): Table<number> => new Table([...sorted].reverse().map((key, index) => [key, index]))
 
 test('entries are sorted by the UTF-16 code units of their keys', () => {
-  assert.equal(keysOf(table()), sorted)
-  assert.equal(keysOf(table().range({ reverse: true })), [...sorted].reverse())
-  assert.equal([table().first()?.[0], table().last()?.[0]], ['', '\uffff\uffff'])
+  assert.equal(keysOf(createTable()), sorted)
+  assert.equal(keysOf(createTable().range({ reverse: true })), [...sorted].reverse())
+  assert.equal([createTable().first()?.[0], createTable().last()?.[0]], ['', '\uffff\uffff'])
 })
 
 test('range includes the key `from`, excludes the key `below`, and returns at most `limit` entries', () => {
-  assert.equal(keysOf(table().range({ from: 'a1', below: 'b' })), ['a1', 'a10', 'a2', 'ab'])
-  assert.equal(keysOf(table().range({ from: 'a0', below: 'a2', reverse: true })), ['a10', 'a1'])
-  assert.equal(keysOf(table().range({ below: 'a11', reverse: true, limit: 2 })), ['a10', 'a1'])
-  assert.equal(keysOf(table().range({ from: 'a', limit: 0 })), [])
-  assert.equal(keysOf(table().range({ from: 'b', below: 'a' })), [])
-  assert.equal(keysOf(table().range({ from: '\uffff\uffff0' })), [])
+  assert.equal(keysOf(createTable().range({ from: 'a1', below: 'b' })), ['a1', 'a10', 'a2', 'ab'])
+  assert.equal(keysOf(createTable().range({ from: 'a0', below: 'a2', reverse: true })), ['a10', 'a1'])
+  assert.equal(keysOf(createTable().range({ below: 'a11', reverse: true, limit: 2 })), ['a10', 'a1'])
+  assert.equal(keysOf(createTable().range({ from: 'a', limit: 0 })), [])
+  assert.equal(keysOf(createTable().range({ from: 'b', below: 'a' })), [])
+  assert.equal(keysOf(createTable().range({ from: '\uffff\uffff0' })), [])
 })
 
-test('prefix returns all keys that begin with a text, even if the text is the highest code unit', () => {
-  assert.equal(keysOf(table().prefix('a')), ['a', 'a1', 'a10', 'a2', 'ab'])
-  assert.equal(keysOf(table().prefix('a1', { reverse: true })), ['a10', 'a1'])
-  assert.equal(keysOf(table().prefix('\uffff')), ['\uffff', '\uffff\uffff'])
-  assert.equal(keysOf(table().prefix('', { limit: 3 })), sorted.slice(0, 3))
-  assert.equal(keysOf(table().prefix('\ud83d')), ['😀'])
+test('prefix returns all keys that start with a string, even if it is the highest code unit', () => {
+  assert.equal(keysOf(createTable().prefix('a')), ['a', 'a1', 'a10', 'a2', 'ab'])
+  assert.equal(keysOf(createTable().prefix('a1', { reverse: true })), ['a10', 'a1'])
+  assert.equal(keysOf(createTable().prefix('\uffff')), ['\uffff', '\uffff\uffff'])
+  assert.equal(keysOf(createTable().prefix('', { limit: 3 })), sorted.slice(0, 3))
+  assert.equal(keysOf(createTable().prefix('\ud83d')), ['😀'])
 })
 
 test('an entry exists until it is deleted, even if its value is undefined', () => {
-  const own = new Table<number | undefined>()
+  const table = new Table<number | undefined>()
 
-  assert.is(own.set('a', 1).set('b', undefined).size, 2)
+  assert.is(table.set('a', 1).set('b', undefined).size, 2)
   assert.equal(
-    [own.get('a'), own.has('b'), own.get('b'), own.has('c'), own.get('c')],
+    [table.get('a'), table.has('b'), table.get('b'), table.has('c'), table.get('c')],
     [1, true, undefined, false, undefined],
   )
-  assert.equal([own.delete('b'), own.delete('b'), own.size, own.first()], [true, false, 1, ['a', 1]])
-  assert.equal([own.delete('a'), own.first(), own.last(), [...own]], [true, undefined, undefined, []])
+  assert.equal([table.delete('b'), table.delete('b'), table.size, table.first()], [true, false, 1, ['a', 1]])
+  assert.equal([table.delete('a'), table.first(), table.last(), [...table]], [true, undefined, undefined, []])
 })
 
 test('a cleared table is empty and can be filled again', () => {
-  const own = table()
-  const before = own.range()
+  const table = createTable()
+  const before = table.range()
 
-  own.clear()
-  assert.equal([own.size, own.first(), own.get('a'), [...own]], [0, undefined, undefined, []])
+  table.clear()
+  assert.equal([table.size, table.first(), table.get('a'), [...table]], [0, undefined, undefined, []])
   assert.equal(keysOf(before), sorted)
 
-  own.clear()
+  table.clear()
   assert.equal(
-    [...own.set('c', 1).set('b', 2)],
+    [...table.set('c', 1).set('b', 2)],
     [
       ['b', 2],
       ['c', 1],
@@ -80,25 +80,25 @@ test('toJSON returns the entries in order, and a table can be created from them'
 })
 
 test('console.log shows a table like a Map, and only the first entries of a large one', () => {
-  const own = new Table<unknown>([
+  const table = new Table<unknown>([
     ['b', { n: { m: { l: 1 } } }],
     ['a', 2],
   ])
-  const map = new Map<unknown, unknown>([...own])
+  const map = new Map<unknown, unknown>([...table])
 
   for (const options of [{}, { depth: 0 }, { depth: 1 }, { depth: null }, { compact: false }] as const) {
     const asMap = inspect({ in: map }, options).replace('Map(2)', 'Table(2)').replace('[Map]', '[Table]')
-    assert.is(inspect({ in: own }, options), asMap)
+    assert.is(inspect({ in: table }, options), asMap)
   }
 
   assert.is(inspect(new Table()), 'Table(0) {}')
-  assert.is(inspect(own, { maxArrayLength: 1 }), "Table(2) { 'a' => 2 } and 1 more")
+  assert.is(inspect(table, { maxArrayLength: 1 }), "Table(2) { 'a' => 2 } and 1 more")
 
   const lists = new Table([['a', [1, 2, 3]]])
   assert.is(inspect(lists, { maxArrayLength: 1 }), "Table(1) { 'a' => [ 1, ... 2 more items ] }")
-  assert.is(inspect(own, { maxArrayLength: -1 }), 'Table(2) {} and 2 more')
+  assert.is(inspect(table, { maxArrayLength: -1 }), 'Table(2) {} and 2 more')
 
-  const many = new Table([...Array(1000).keys()].map((at) => [`k${at}`, at]))
+  const many = new Table([...Array(1000).keys()].map((index) => [`k${index}`, index]))
   const [, last] = [...many].slice(98, 100)
   assert.match(inspect(many), new RegExp(`'${last?.[0]}' => ${last?.[1]}\\s*\\} and 900 more$`))
   for (const maxArrayLength of [null, Number.POSITIVE_INFINITY]) {
@@ -106,114 +106,122 @@ test('console.log shows a table like a Map, and only the first entries of a larg
   }
 })
 
-test('an iteration does not show changes that are made meanwhile', () => {
-  const own = table()
-  const forward = own.range()
-  const back = own.range({ reverse: true })
+test('an iterator does not see changes made during the iteration', () => {
+  const table = createTable()
+  const forward = table.range()
+  const backward = table.range({ reverse: true })
 
   forward.next()
-  for (const [key] of own) {
-    own.delete(key)
-    own.set(`${key}+`, 0)
+  for (const [key] of table) {
+    table.delete(key)
+    table.set(`${key}+`, 0)
   }
 
   assert.equal(keysOf(forward), sorted.slice(1))
-  assert.equal(keysOf(back), [...sorted].reverse())
-  assert.equal(keysOf(own).sort(), sorted.map((key) => `${key}+`).sort())
+  assert.equal(keysOf(backward), [...sorted].reverse())
+  assert.equal(keysOf(table).sort(), sorted.map((key) => `${key}+`).sort())
 })
 
 test('values are frozen copies', () => {
-  const given = { list: [1], map: new Map([['a', { n: 1 }]]) }
-  const own = new Table<typeof given>([['a', given]])
+  const original = { list: [1], map: new Map([['a', { n: 1 }]]) }
+  const table = new Table<typeof original>([['a', original]])
 
-  given.list.push(2)
-  ;(given.map.get('a') as { n: number }).n = 2
+  original.list.push(2)
+  ;(original.map.get('a') as { n: number }).n = 2
 
-  const held = own.get('a') as typeof given
+  const held = table.get('a') as typeof original
   assert.equal(held, { list: [1], map: new Map([['a', { n: 1 }]]) })
   assert.throws(() => held.list.push(2), /not extensible/)
   assert.throws(() => held.map.clear(), /frozen/)
 })
 
 test('update changes a value in place or replaces it', () => {
-  const own = new Table<{ list: number[]; map: Map<string, number> } | number>([
+  const table = new Table<{ list: number[]; map: Map<string, number> } | number>([
     ['a', { list: [1], map: new Map() }],
     ['b', 1],
   ])
-  const before = own.get('a')
+  const before = table.get('a')
 
-  const after = own.update('a', (value) => {
+  const after = table.update('a', (value) => {
     if (typeof value === 'number') return
     value.list.push(2)
     value.map.set('x', 1)
   })
 
   assert.equal(after, { list: [1, 2], map: new Map([['x', 1]]) })
-  assert.is(own.get('a'), after)
+  assert.is(table.get('a'), after)
   assert.equal(before, { list: [1], map: new Map() })
+
   assert.is(
-    own.update('b', (value) => (value as number) + 1),
+    table.update('b', (value) => (value as number) + 1),
     2,
   )
   assert.is(
-    own.update('c', () => 1),
+    table.update('c', () => 1),
     undefined,
   )
-  assert.is(own.size, 2)
+  assert.is(table.size, 2)
+
   assert.throws(() =>
-    own.update('a', (value) => {
+    table.update('a', (value) => {
       ;(value as { list: number[] }).list.push(3)
       throw new Error('in the middle')
     }),
   )
-  assert.is(own.get('a'), after)
+  assert.is(table.get('a'), after)
 })
 
 test('values are readonly for the compiler, except in the callback of `update`', () => {
-  const own = new Table<{ list: number[] }>([['a', { list: [1] }]])
+  const table = new Table<{ list: number[] }>([['a', { list: [1] }]])
 
   assert.throws(() => {
     // @ts-expect-error
-    own.get('a')?.list.push(2)
+    table.get('a')?.list.push(2)
   })
-  for (const [, value] of own.range()) {
+  for (const [, value] of table.range()) {
     assert.throws(() => {
       // @ts-expect-error
       value.list = []
     })
   }
 
-  own.update('a', ({ list }) => void list.push(2))
-  const again: readonly number[] | undefined = own.get('a')?.list
+  table.update('a', ({ list }) => void list.push(2))
+  const again: readonly number[] | undefined = table.get('a')?.list
   assert.equal(again, [1, 2])
 })
 
 test('if a state cannot hold a value, the error says where the value is', () => {
-  const own = new Table<unknown>()
+  const table = new Table<unknown>()
 
-  const { code, message } = errorOf(() => own.set('a1', { list: [() => 1] }))
+  const { code, message } = errorOf(() => table.set('a1', { list: [() => 1] }))
 
   assert.is(code, 'Unserializable')
   assert.match(message, /^table\['a1'\]: The value at \.list\[0\] is a function/)
-  assert.match(errorOf(() => own.set('a', own as never)).message, /is a Table, which can only be a property/)
-  assert.is(own.size, 0)
+  assert.match(
+    errorOf(() => table.set('a', table as never)).message,
+    /is a Table, which can only be a property/,
+  )
+  assert.is(table.size, 0)
 })
 
 test('a key must be a string of limited length', () => {
-  const own = table()
+  const table = createTable()
 
-  for (const odd of [5, null, undefined, ['a'], {}] as unknown as string[]) {
-    assert.equal([own.get(odd), own.has(odd), own.delete(odd)], [undefined, false, false])
-    assert.match(errorOf(() => own.set(odd, 1)).message, /the key must be a string/)
+  for (const invalidKey of [5, null, undefined, ['a'], {}] as unknown as string[]) {
+    assert.equal(
+      [table.get(invalidKey), table.has(invalidKey), table.delete(invalidKey)],
+      [undefined, false, false],
+    )
+    assert.match(errorOf(() => table.set(invalidKey, 1)).message, /the key must be a string/)
   }
 
-  own.set('k'.repeat(1024), 1)
-  const long = errorOf(() => own.set('k'.repeat(1025), 1))
+  table.set('k'.repeat(1024), 1)
+  const long = errorOf(() => table.set('k'.repeat(1025), 1))
   assert.equal(long.code, 'BadOption')
   assert.match(long.message, /at most 1024 UTF-16 code units \(got 1025\)/)
 })
 
-test('range and prefix refuse wrong options', () => {
+test('range and prefix reject invalid options', () => {
   for (const range of [
     { from: 1 },
     { below: null },
@@ -222,28 +230,39 @@ test('range and prefix refuse wrong options', () => {
     { limit: '1' },
   ] as never[]) {
     assert.match(
-      errorOf(() => table().range(range)).message,
+      errorOf(() => createTable().range(range)).message,
       /^The range of a table: (from and below|limit) must be/,
     )
   }
+
   // Without this error, a string in place of the options would select all entries.
-  assert.match(errorOf(() => table().range('a' as never)).message, /must be an object such as .*\(got 'a'\)/)
   assert.match(
-    errorOf(() => table().range({ form: 'a' } as never)).message,
+    errorOf(() => createTable().range('a' as never)).message,
+    /must be an object such as .*\(got 'a'\)/,
+  )
+  assert.match(
+    errorOf(() => createTable().range({ form: 'a' } as never)).message,
     /there is no option form\. Valid names: from, below/,
   )
   assert.match(
-    errorOf(() => table().prefix('a', { limt: 1 } as never)).message,
+    errorOf(() => createTable().prefix('a', { limt: 1 } as never)).message,
     /there is no option limt\. Did you mean limit/,
   )
-  assert.match(errorOf(() => table().prefix('a', { from: 'b' } as never)).message, /there is no option from/)
+  assert.match(
+    errorOf(() => createTable().prefix('a', { from: 'b' } as never)).message,
+    /there is no option from/,
+  )
+
   for (const prefix of [1, undefined] as never[]) {
-    assert.match(errorOf(() => table().prefix(prefix)).message, /the prefix must be a string/)
+    assert.match(errorOf(() => createTable().prefix(prefix)).message, /the prefix must be a string/)
   }
 })
 
 test('changesSince returns the entries that differ from an earlier version, in the order of their keys', () => {
-  const many = Array.from({ length: 5000 }, (_, at): [string, object] => [`k${10_000 + at}`, { at }])
+  const many = Array.from({ length: 5000 }, (_, index): [string, object] => [
+    `k${10_000 + index}`,
+    { at: index },
+  ])
   const earlier = new Table<object>(many)
   const later = new Table<object>(earlier)
 
@@ -264,23 +283,23 @@ test('changesSince returns the entries that differ from an earlier version, in t
   )
 })
 
-test('count is right in a deep tree, after deletions, and for a copy that shares its nodes', () => {
-  const keyAt = (place: number): string => `${place}`.padStart(5, '0')
-  const table = new Table(Array.from({ length: 5_000 }, (_, place) => [keyAt(place), place] as const))
+test('count is correct in a deep tree, after deletions, and for a copy that shares its nodes', () => {
+  const keyAt = (index: number): string => `${index}`.padStart(5, '0')
+  const table = new Table(Array.from({ length: 5_000 }, (_, index) => [keyAt(index), index] as const))
   const before = table.indexedBy({})
-  for (let place = 0; place < 5_000; place++) {
-    if (place % 7 !== 0 && place % 1_000 > 100) table.delete(keyAt(place))
+  for (let index = 0; index < 5_000; index++) {
+    if (index % 7 !== 0 && index % 1_000 > 100) table.delete(keyAt(index))
   }
 
-  for (const each of [table, before]) {
-    for (let place = 0; place < 5_100; place += 131) {
-      const range = { from: keyAt(place), below: keyAt((place * 37) % 5_200) }
-      assert.is(each.count(range), [...each.range(range)].length)
+  for (const version of [table, before]) {
+    for (let index = 0; index < 5_100; index += 131) {
+      const range = { from: keyAt(index), below: keyAt((index * 37) % 5_200) }
+      assert.is(version.count(range), [...version.range(range)].length)
     }
   }
 })
 
-test('a value that is no key selects no row, in any method of a table', () => {
+test('no table method selects a row for a value that is not a key', () => {
   const docs = new Table([['a', 'acme']]).indexedBy({ org: (org) => org })
   const bounds = (select: (range: TableRange) => unknown) => [
     (from: never) => select({ from }),
@@ -301,8 +320,8 @@ test('a value that is no key selects no row, in any method of a table', () => {
     whereRange: bounds((range) => docs.whereRange('org', range).next().value),
   }
 
-  for (const [method, each] of Object.entries(uses)) {
-    for (const use of each) {
+  for (const [method, calls] of Object.entries(uses)) {
+    for (const use of calls) {
       for (const value of [undefined, null, Number.NaN, [], ['a'], ['acme'], {}, { from: '' }]) {
         let found: unknown
 

@@ -43,12 +43,12 @@ import { type Indexed, NaiveTable, type Rows } from './naive-table.test-support.
 import { Table } from './table.ts'
 import type { IndexKey } from './table-indexes.ts'
 
-const test = suite('random changes of tables')
+const test = suite('random table changes')
 
 const allRuns = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 6
 const runs = isSample ? 2 : allRuns
 const entriesPerRun = 70
-const seedAlone = globalThis.process.env['QUORATE_SEED']
+const onlySeed = globalThis.process.env['QUORATE_SEED']
 const one = incarnation(1)
 
 type Value = { n: number; tags: unknown[] } | number | string | undefined
@@ -68,8 +68,8 @@ type State = Omit<Parts<Table<Value>>, 'left'> & {
 type NaiveParts = Parts<Map<string, Value>>
 
 /**
- * The functions of the indexes. `mixed` returns one index key, several or none, depending on the value. Its
- * keys have all types that are allowed. `size` throws an error for one certain value.
+ * Index functions. Depending on the value, `mixed` returns zero, one or several keys, and covers every
+ * allowed key type. `size` throws for one specific value.
  */
 const indexes = {
   kind: (value: Immutable<Value>) => typeof value,
@@ -118,26 +118,26 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     return state[side].delete(key) || reject()
   },
   fill(state, { side, key, count, value }, reject) {
-    for (let at = 0; at < count * 4; at++) {
-      state[side].set(`${key}${(at * 37) % 101}`, at % 5 === 0 ? value : at)
+    for (let index = 0; index < count * 4; index++) {
+      state[side].set(`${key}${(index * 37) % 101}`, index % 5 === 0 ? value : index)
     }
     if (count % 6 === 0) reject()
     return state[side].size
   },
   drain(state, { side, key, other, reverse, count }, reject) {
-    const seen: string[] = []
+    const visitedKeys: string[] = []
     const rows = state[side]
 
-    for (const [at] of rows.range({ from: key, reverse, limit: count * 9 })) {
-      seen.push(at)
-      rows.delete(at)
-      rows.delete(`${at}0`)
-      rows.set(`${at}!`, count)
+    for (const [rowKey] of rows.range({ from: key, reverse, limit: count * 9 })) {
+      visitedKeys.push(rowKey)
+      rows.delete(rowKey)
+      rows.delete(`${rowKey}0`)
+      rows.set(`${rowKey}!`, count)
     }
 
-    for (const [at] of rows.prefix(other, { reverse: !reverse, limit: count })) rows.delete(at)
+    for (const [rowKey] of rows.prefix(other, { reverse: !reverse, limit: count })) rows.delete(rowKey)
     if (count % 5 === 0) reject()
-    return seen
+    return visitedKeys
   },
   grow(state, { side, key, other, count }, reject) {
     const grown = state[side].update(key, (value) => {
@@ -159,18 +159,20 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     return state.left.has(other) ? reject() : [a, b]
   },
   /**
-   * Clears a table that has entries, and sometimes clears it again while it is empty. An iteration that began
-   * earlier must still return the old entries.
+   * Clears a table that has entries, and sometimes clears it again while it is empty. An iteration that
+   * started earlier must still return the old entries.
    */
   renew(state, { side, key, other, count, value }, reject) {
     const rows = state[side]
     const before = rows.range({ limit: count })
+
     rows.set(key, value)
     rows.clear()
-    for (let at = 0; at < count % 3; at++) rows.set(`${other}${at}`, at)
+    for (let index = 0; index < count % 3; index++) rows.set(`${other}${index}`, index)
     if (count % 6 === 0) rows.clear()
     rows.set(key, value)
     rows.delete(other)
+
     if (count < 12) reject()
     return [[...before], rows.size]
   },
@@ -189,20 +191,20 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
       rows.has(key),
     ]
   },
-  /** Finds entries by an index, and changes their places in it meanwhile. */
+  /** Iterates over an index while moving its entries to other index keys. */
   find({ left }, { key, other, reverse, count, value }, reject) {
     const found = [...left.where('kind', typeof value, { reverse, limit: count })]
-    const seen: string[] = []
-    for (const [at, each] of left.whereRange('mixed', { from: count % 3, below: `${count}`, reverse })) {
-      seen.push(at)
-      left.set(at, typeof each === 'object' ? count : { n: count, tags: [] })
-      if (seen.length === count) break
+    const visitedKeys: string[] = []
+    for (const [rowKey, row] of left.whereRange('mixed', { from: count % 3, below: `${count}`, reverse })) {
+      visitedKeys.push(rowKey)
+      left.set(rowKey, typeof row === 'object' ? count : { n: count, tags: [] })
+      if (visitedKeys.length === count) break
     }
 
     left.set(key, value)
     left.delete(other)
     if (count % 5 === 0) reject()
-    return [found, seen, [...left.whereRange('size', { below: count })]]
+    return [found, visitedKeys, [...left.whereRange('size', { below: count })]]
   },
   later(state, input, reject, schedule) {
     state.left.set(input.key, 'scheduled')
@@ -224,7 +226,7 @@ const reducers = Object.fromEntries(
   Object.entries(sharedReducers).map(([name, reduce]) => [
     name,
     (state: State, input: Input, ctx: Context) =>
-      reduce(state as unknown as Parameters<SharedReducer>[0], input, reject, scheduleBy(ctx)),
+      reduce(state as unknown as Parameters<SharedReducer>[0], input, reject, adaptSchedule(ctx)),
   ]),
 )
 
@@ -266,7 +268,7 @@ function naiveReject(): never {
   throw new NaiveRejection('no')
 }
 
-function scheduleBy(ctx: Context): NaiveSchedule {
+function adaptSchedule(ctx: Context): NaiveSchedule {
   return (key, atMs, sent) => {
     if (atMs !== null && sent !== undefined) ctx.schedule(key, { afterMs: atMs - ctx.now }, sent[0], sent[1])
   }
@@ -286,6 +288,7 @@ class RandomLog {
   next(): [EntryBody, readonly Submitted[]] {
     this.#timeMs += this.#choose(15)
     if (this.#choose(8) === 0) return [tick(this.#timeMs), []]
+
     const sent = Array.from({ length: 1 + this.#choose(9) }, () => this.sent())
     return [this.commands(sent), sent]
   }
@@ -358,7 +361,7 @@ interface Capture {
   readonly decoder: ChunkDecoder
   readonly chunks: Uint8Array[]
 
-  /** Entries that were applied since the snapshot was begun. */
+  /** Entries that were applied since the snapshot was started. */
   readonly since: [number, EntryBody][]
 }
 
@@ -376,7 +379,7 @@ function differences(before: Values, after: Values): unknown[] {
 const hex = (value: unknown): string => Buffer.from(encode(value)).toString('hex')
 
 /** Counts of events in all runs. The last test checks that they are high enough. */
-const seen = { changes: 0, results: 0, rejections: 0, failures: 0, restored: 0, historic: 0, entriesMax: 0 }
+const counts = { changes: 0, results: 0, rejections: 0, failures: 0, restored: 0, historic: 0, entriesMax: 0 }
 
 class Run {
   readonly #choose: (count: number) => number
@@ -439,12 +442,12 @@ class Run {
     this.#checkRecords(outcomes, sent)
 
     for (const { type } of outcomes) {
-      if (type === 'result') seen.results += 1
-      else if (type === 'failed') seen.failures += 1
-      else seen.rejections += 1
+      if (type === 'result') counts.results += 1
+      else if (type === 'failed') counts.failures += 1
+      else counts.rejections += 1
     }
 
-    seen.entriesMax = Math.max(seen.entriesMax, this.#replicated.state.left.size)
+    counts.entriesMax = Math.max(counts.entriesMax, this.#replicated.state.left.size)
   }
 
   /**
@@ -457,7 +460,7 @@ class Run {
     for (const earlier of [before.left, this.#follower.state.left]) {
       const changes = left.changesSince(earlier)
       assert.equal(changes, differences(new Map(earlier), new Map(left)), this.#where)
-      seen.changes += changes.length
+      counts.changes += changes.length
     }
   }
 
@@ -465,12 +468,14 @@ class Run {
     if (this.#choose(8) === 0) {
       this.#kept.push({ state: this.#replicated.state, before: plain(this.#replicated.state) })
     }
-    if (this.#capture === null) this.#beginSnapshot()
+
+    if (this.#capture === null) this.#startSnapshot()
     else this.#continueSnapshot(this.#capture, index, body)
   }
 
-  #beginSnapshot(): void {
+  #startSnapshot(): void {
     if (this.#choose(3) > 0) return
+
     const encoder = this.#replicated.captureSnapshot()
     const whole = this.#choose(2) === 0 ? this.#replicated.snapshot() : new Uint8Array(0)
     this.#capture = { encoder, whole, decoder: new ChunkDecoder(), chunks: [], since: [] }
@@ -480,9 +485,8 @@ class Run {
     const { encoder, whole, decoder, chunks, since } = capture
     since.push([index, body])
 
-    for (let left = 1 + this.#choose(4); left > 0; left--) {
+    for (let remaining = 1 + this.#choose(4); remaining > 0; remaining--) {
       const { bytes, isLast } = encoder.next(1 + this.#choose(1500))
-
       chunks.push(bytes)
       decoder.add(bytes)
       if (!isLast) continue
@@ -497,13 +501,12 @@ class Run {
 
   #checkRecords(outcomes: readonly CommandOutcome[], sent: readonly Submitted[]): void {
     const [entry] = this.#history.entries()
-
     if (sent.length === 0 || entry === undefined) return
 
     const records = entry.records.filter(({ kind }) => kind === 'command')
     assert.equal(
       records.map(({ name, input, outcome }) => [name, input, outcome.status]),
-      sent.map(([name, input], at) => [name, input, outcomes[at]?.type.replace('result', 'done')]),
+      sent.map(([name, input], index) => [name, input, outcomes[index]?.type.replace('result', 'done')]),
       this.#where,
     )
   }
@@ -520,7 +523,7 @@ class Run {
     }
     for (const index of [first - 1, last + 1]) assert.is(this.#history.at(index), undefined, this.#where)
 
-    seen.historic += last - first
+    counts.historic += last - first
   }
 
   /** Replaces the follower by one that is restored from the snapshot, and applies the later entries to it. */
@@ -534,27 +537,26 @@ class Run {
     assert.is(this.#follower.digest(), this.#replicated.digest(), this.#where)
     assert.equal(plain(this.#follower.state), plain(this.#replicated.state), this.#where)
 
-    seen.restored += 1
+    counts.restored += 1
   }
 }
 
 test('random logs with tables have the same effects on replicas and on a naive model', () => {
-  const seeds =
-    seedAlone === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(seedAlone)]
+  const seeds = onlySeed === undefined ? Array.from({ length: runs }, (_, seed) => seed) : [Number(onlySeed)]
   for (const seed of seeds) new Run(seed).play()
 })
 
 test('the random logs contained every kind of outcome', () => {
-  if (seedAlone !== undefined) return
+  if (onlySeed !== undefined) return
 
-  assert.ok(seen.results > 100 * runs && seen.rejections > 50 * runs, JSON.stringify(seen))
+  assert.ok(counts.results > 100 * runs && counts.rejections > 50 * runs, JSON.stringify(counts))
   assert.ok(
-    seen.changes > 500 * runs &&
-      seen.restored > 2 * runs &&
-      seen.failures > 2 * runs &&
-      seen.historic > 20 * runs &&
-      seen.entriesMax > 300,
-    JSON.stringify(seen),
+    counts.changes > 500 * runs &&
+      counts.restored > 2 * runs &&
+      counts.failures > 2 * runs &&
+      counts.historic > 20 * runs &&
+      counts.entriesMax > 300,
+    JSON.stringify(counts),
   )
 })
 

@@ -1,5 +1,5 @@
-// Random changes of a state, compared with evaluating each function again, and with listing each selection
-// again.
+// Changes a state at random, and checks read tracking against a full re-evaluation of every query and
+// selection.
 
 import { isDeepStrictEqual } from 'node:util'
 import { isSample } from '@quorate/test-support/sample'
@@ -27,7 +27,7 @@ const initial = () => ({
 type State = ReturnType<typeof initial>
 
 /** A state that changes as reducers change it. */
-class Stage {
+class RandomState {
   readonly #tables = new StateTables(false)
   readonly #keyCount: number
   #draft = this.#tables.adopt(initial(), 'initial') as State
@@ -67,8 +67,8 @@ class Stage {
 
 type Read = (state: State) => unknown
 
-/** A read for each member of a table that does not write. */
-const reads: Record<string, (stage: Stage, key: string, number: number) => Read> = {
+/** One query for each read-only member of `Table`. */
+const reads: Record<string, (source: RandomState, key: string, owner: number) => Read> = {
   size: () => (state) => state.rows.size,
   has: (_, key) => (state) => state.rows.has(key),
   get: (_, key) => (state) => state.rows.get(key),
@@ -77,13 +77,10 @@ const reads: Record<string, (stage: Stage, key: string, number: number) => Read>
   count: (_, key) => (state) => state.rows.count({ from: key, below: `${key}5` }),
   range: (_, key) => (state) => [...state.rows.range({ below: key, reverse: true, limit: 2 })],
   prefix: (_, key) => (state) => [...state.rows.prefix(key)],
-  where: (_, __, number) => (state) => [
-    ...state.rows.where('owner', number),
-    ...state.rows.where('tag', '3'),
-  ],
+  where: (_, __, owner) => (state) => [...state.rows.where('owner', owner), ...state.rows.where('tag', '3')],
   toJSON: () => (state) => state.other.toJSON(),
-  whereRange: (_, __, number) => (state) => [
-    ...state.rows.whereRange('owner', { from: number, below: number + 2 }),
+  whereRange: (_, __, owner) => (state) => [
+    ...state.rows.whereRange('owner', { from: owner, below: owner + 2 }),
   ],
   indexedBy: () => (state) => [...state.other.indexedBy({ all: (value) => value }).where('all', 1)],
   changesSince: () => (state) => state.other.changesSince(new Table()),
@@ -92,55 +89,54 @@ const reads: Record<string, (stage: Stage, key: string, number: number) => Read>
 const stateReads: typeof reads = {
   iterator: () => (state) => [...state.other],
   field: (_, key) => (state) => (state.mode === 1 ? state.rows.get(key) : state.other.get(key)),
-  join: (_, __, number) => (state) =>
-    [...state.rows.where('owner', number)].map(([key]) => state.other.get(key)),
+  join: (_, __, owner) => (state) =>
+    [...state.rows.where('owner', owner)].map(([key]) => state.other.get(key)),
   spread: () => (state) => JSON.stringify({ ...state }),
 }
 
-test('the cases cover each member of a table that reads', () => {
-  const others = ['constructor', 'set', 'update', 'delete', 'clear']
-
-  const members = Object.getOwnPropertyNames(Table.prototype).filter((name) => !others.includes(name))
+test('the test cases cover every read-only member of Table', () => {
+  const nonReaders = ['constructor', 'set', 'update', 'delete', 'clear']
+  const members = Object.getOwnPropertyNames(Table.prototype).filter((name) => !nonReaders.includes(name))
 
   equal(members.sort(), Object.keys(reads).sort())
 })
 
 for (const [name, bytesMax] of [
-  ['with room for the ranges', 2 ** 30],
-  ['without', 0],
+  ['with enough memory to track ranges', 2 ** 30],
+  ['with no memory to track ranges', 0],
 ] as const) {
-  test(`a change concerns each reader whose result it changes, ${name}`, () => {
+  test(`a change affects every reader whose result it alters, ${name}`, () => {
     for (const [seed, keyCount] of [5, 40, 300].entries()) {
-      const stage = new Stage(seed, keyCount)
+      const source = new RandomState(seed, keyCount)
       const readers = new Readers<Read>(bytesMax)
       const results = new Map<Read, unknown>()
       const add = (read: Read): void => {
-        const recorded = recordReads(stage.state, read)
+        const recorded = recordReads(source.state, read)
         results.set(read, recorded.result)
         readers.add(read, recorded.reads)
       }
 
       for (const create of Object.values({ ...reads, ...stateReads })) {
-        for (let count = 0; count < 3; count++) add(create(stage, stage.key(), stage.below(20)))
+        for (let count = 0; count < 3; count++) add(create(source, source.key(), source.below(20)))
       }
 
       for (let step = 0; step < 120; step++) {
-        const earlier = stage.state
+        const earlier = source.state
 
-        stage.change(stage.below(4))
-        for (const read of readers.removeAffected(earlier, stage.state)) add(read)
+        source.change(source.below(4))
+        for (const read of readers.removeAffected(earlier, source.state)) add(read)
 
-        for (const [read, result] of results) ok(isDeepStrictEqual(read(stage.state), result), `${read}`)
+        for (const [read, result] of results) ok(isDeepStrictEqual(read(source.state), result), `${read}`)
         is(readers.size, results.size)
       }
     }
   })
 }
 
-test('a write concerns no other readers', () => {
-  const stage = new Stage(1, 1)
+test('a write does not affect unrelated readers', () => {
+  const source = new RandomState(1, 1)
   const set = (key: string, owner: number) =>
-    stage.write(({ rows }) => rows.set(key, { owner, tags: [], count: 0 }))
+    source.write(({ rows }) => rows.set(key, { owner, tags: [], count: 0 }))
 
   for (const key of ['a/1', 'b/1', 'c/1']) set(key, 1)
 
@@ -161,39 +157,40 @@ test('a write concerns no other readers', () => {
     ),
   }
 
-  const findConcerned = (write: () => void): string[] => {
+  const findAffected = (write: () => void): string[] => {
     const readers = new Readers<string>(2 ** 30)
-    const earlier = stage.state
+    const earlier = source.state
     for (const [name, read] of Object.entries(cases)) readers.add(name, recordReads(earlier, read).reads)
+
     write()
-    return readers.removeAffected(earlier, stage.state).sort()
+    return readers.removeAffected(earlier, source.state).sort()
   }
 
   equal(
-    findConcerned(() => set('b/1', 2)),
+    findAffected(() => set('b/1', 2)),
     ['b', 'get', 'owner 1', 'owner 2'],
   )
   equal(
-    findConcerned(() => set('b/2', 3)),
+    findAffected(() => set('b/2', 3)),
     ['b', 'missing', 'owner 3', 'size'],
   )
 })
 
-test('a huge change concerns all readers of its table, and no others', () => {
-  const stage = new Stage(1, 1)
+test('a huge change affects all readers of its table, and no others', () => {
+  const source = new RandomState(1, 1)
   const readers = new Readers<string>(2 ** 30)
-  const earlier = stage.state
+  const earlier = source.state
 
   for (const name of ['rows', 'other'] as const) {
     readers.add(name, recordReads(earlier, (state) => state[name].get('z')).reads)
   }
 
-  stage.write(({ other }) => {
+  source.write(({ other }) => {
     for (let key = 0; key <= 10_000; key++) other.set(`${key}`, 0)
     other.set('z', 0)
   })
 
-  equal(readers.removeAffected(earlier, stage.state), ['other'])
+  equal(readers.removeAffected(earlier, source.state), ['other'])
 })
 
 const selections: ((state: State) => Iterable<[string, Row]>)[] = [
@@ -206,12 +203,12 @@ const selections: ((state: State) => Iterable<[string, Row]>)[] = [
 ]
 
 /** Applies a selection's changes to its earlier rows, interrupting the comparison at random. */
-function replayChanges(selection: Selection, earlier: unknown, stage: Stage): Map<string, unknown> {
+function replayChanges(selection: Selection, earlier: unknown, source: RandomState): Map<string, unknown> {
   const rows = new Map(Array.from(selection.list(earlier, undefined), ([, row, key]) => [key, row]))
 
   for (let last: string | undefined, isDone = false; !isDone; ) {
     isDone = true
-    for (const change of selection.compare(earlier, stage.state, last)) {
+    for (const change of selection.compare(earlier, source.state, last)) {
       if (typeof change === 'string') continue
 
       const { key, before, after } = change
@@ -221,33 +218,34 @@ function replayChanges(selection: Selection, earlier: unknown, stage: Stage): Ma
       else rows.set(key, after)
 
       last = key
-      isDone = stage.below(20) > 0
+      isDone = source.below(20) > 0
       if (!isDone) break
     }
   }
+
   return rows
 }
 
-test("a selection's changes lead from its earlier rows to its later ones, even if they are interrupted", () => {
+test("replaying a selection's changes on its old rows yields its new rows, even if the comparison is interrupted", () => {
   for (const [seed, keyCount] of (isSample ? [10, 200] : [10, 200, 4_000]).entries()) {
-    const stage = new Stage(seed, keyCount)
-    stage.change(keyCount)
+    const source = new RandomState(seed, keyCount)
+    source.change(keyCount)
 
     for (let step = 0; step < 25; step++) {
-      const earlier = stage.state
-      stage.change([1, 5, 300][step % 3] as number)
+      const earlier = source.state
+      source.change([1, 5, 300][step % 3] as number)
 
       for (const select of selections) {
         const selection = Selection.of(select(earlier)) as Selection
-        const rows = replayChanges(selection, earlier, stage)
-        ok(isDeepStrictEqual(rows, new Map(select(stage.state))), `${select}`)
+        const rows = replayChanges(selection, earlier, source)
+        ok(isDeepStrictEqual(rows, new Map(select(source.state))), `${select}`)
       }
     }
   }
 })
 
 test('the ids of selections differ by table, index and bounds', () => {
-  const { state } = new Stage(1, 1)
+  const { state } = new RandomState(1, 1)
   const { rows, other } = state
   const more = [
     other,
@@ -258,12 +256,12 @@ test('the ids of selections differ by table, index and bounds', () => {
 
   const all = [...selections.map((select) => select(state)), ...more]
 
-  is(new Set(all.map((each) => Selection.of(each)?.id)).size, all.length)
+  is(new Set(all.map((selection) => Selection.of(selection)?.id)).size, all.length)
   is(Selection.of(rows.prefix('1'))?.id, Selection.of(rows.range({ from: '1', below: '2' }))?.id)
 })
 
-test('rows with a limit, and a new table, are no selection', () => {
-  const { rows } = new Stage(1, 1).state
+test('Selection.of rejects a query with a limit, and a newly created table', () => {
+  const { rows } = new RandomState(1, 1).state
 
   for (const value of [rows.prefix('a', { limit: 1 }), new Table()]) {
     throws(
@@ -271,6 +269,7 @@ test('rows with a limit, and a new table, are no selection', () => {
       (error: { code: string }) => error.code === 'BadOption',
     )
   }
+
   for (const value of [null, undefined, 1, [...rows]]) is(Selection.of(value), null)
 })
 
