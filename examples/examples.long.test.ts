@@ -25,25 +25,30 @@ async function startInMemory(name: string) {
   await terminal.expect(/Ctrl-C/)
   const url = (id: number) => terminal.expect(new RegExp(`^.*Node ${id} listens on (\\S+)`, 's'))
   const curl: Curl = async (id, path, ...options) => run('curl', ['-sS', (await url(id)) + path, ...options])
+
   async function stop(): Promise<void> {
     terminal.child.kill()
     equal(await terminal.exit, [0, null])
   }
+
   return { terminal, url, curl, [Symbol.asyncDispose]: stop }
 }
 
 async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options: string[]) {
   const terminals = new Map<number, ReturnType<typeof follow>>()
   const terminal = (id: number) => terminals.get(id) as ReturnType<typeof follow>
+
   async function startEmpty(id: number): Promise<void> {
     const args = [...program(name), '--storage', newPath(), ...options]
     terminals.set(id, follow(cluster.node(id).spawn(process.execPath, args)))
     await terminal(id).expect(/listens on/)
   }
+
   async function kill(id: number): Promise<void> {
     terminal(id).child.kill('SIGKILL')
     await terminal(id).exit
   }
+
   // A node responds with 503 until it has a majority.
   const curl: Curl = async (id, path, ...options) => {
     const file = newPath()
@@ -51,6 +56,7 @@ async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options
     await cluster.node(id).exec('curl', args)
     return readFileSync(file, 'utf8')
   }
+
   await Promise.all(ids.map(startEmpty))
   return { terminal, startEmpty, kill, curl }
 }
@@ -120,11 +126,14 @@ onDaemons('lock-service: a lock survives the node that granted it', async () => 
 /** Node 3 has fetched the greeting, and all nodes have the lower limit. */
 async function useStore(curl: Curl): Promise<void> {
   is(JSON.parse(await curl(3, '/greeting')).value, 'hello')
+
   const long = 'x'.repeat(16)
   is(await curl(3, '/a', '-XPUT', '-d', `${long}x`), 'The limit is 16 bytes')
+
   const revision = Number(await curl(2, '/a', '-XPUT', '-d', long))
   is(await curl(3, '/a?ifRevision=0', '-XPUT', '-d', 'x'), "'/a' has changed")
   equal(JSON.parse(await curl(1, '/a')), { value: long, revision })
+
   await curl(3, `/a?ifRevision=${revision}`, '-XDELETE')
   is(await curl(1, '/a'), '')
 }
@@ -141,8 +150,10 @@ test('config-store: it plays a state transfer and a CMAP change, and a watch fol
 onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl changes a limit', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill, startEmpty, terminal } = await startOnDaemons(cluster, 'config-store')
+
   await curl(3, '/greeting', '-XPUT', '-d', 'hello')
   for (const id of ids) is(JSON.parse(await curl(id, '/greeting')).value, 'hello')
+
   await kill(3)
   await startEmpty(3)
   await terminal(3).expect(/has fetched \d+ bytes of state from node [12]/)
@@ -170,12 +181,15 @@ const webhook = (first: string) => [
 async function useScheduler(curl: Curl, child: ChildProcess, disturb: () => Promise<number>): Promise<void> {
   await using hook = follow(child)
   const call = callWith(curl)
+
   await call(1, '/commands/add', { name: 'ping', cron: '* * * * * *', url: await hook.expect(/at (\S+)\n/) })
   const [dueAt, token] = (await hook.expect(/run ping-(\d+ \d+)\n/)).split(' ').map(Number)
   const id = await disturb()
   ok(Number(await hook.expect(new RegExp(`run .*\nrun ping-${dueAt} (\\d+)\nrun`))) > Number(token))
+
   const [first] = await call(id, '/queries/history')
   equal([first.dueAt, first.outcome.status], [dueAt, 'done'])
+
   await call(id, '/commands/remove', 'ping')
   is(await call(id, '/commands/remove', 'ping'), 'not-found')
 }
@@ -190,6 +204,7 @@ onDaemons('job-scheduler: another node repeats the run of a killed one', async (
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill, terminal } = await startOnDaemons(cluster, 'job-scheduler', '--insecure')
   const hook = cluster.node(1).spawn(process.execPath, [...webhook(''), cluster.node(1).address])
+
   await useScheduler(curl, hook, async () => {
     const findBusy = () => ids.find((id) => terminal(id).output.includes('Running')) ?? 0
     await waitUntil(() => findBusy() > 0)
@@ -201,11 +216,14 @@ onDaemons('job-scheduler: another node repeats the run of a killed one', async (
 
 test('the index lists all examples, and the three machines are short and import only core and zod', () => {
   const read = (path: string) => readFileSync(`examples/${path}`, 'utf8')
+
   const listed = read('README.md').match(/(?<=^\| \[)[\w-]+/gm) ?? []
+
   equal(
     listed.toSorted(),
     readdirSync('examples').filter((name) => !name.includes('.')),
   )
+
   for (const name of listed.slice(0, 3)) {
     const code = read(`${name}/machine.ts`)
     ok(code.split('\n').length < 100, name)

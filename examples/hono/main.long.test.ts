@@ -40,8 +40,11 @@ async function quorate(
 ): Promise<string> {
   const args = [...process.execArgv, 'services/quorate/src/main.ts', ...command.split(' ')]
   const env = { ...process.env, ...access }
+
   const { code, stdout, stderr } = await host.exec(process.execPath, args, { env })
+
   is(code, 0, stdout + stderr)
+
   return stdout
 }
 
@@ -75,21 +78,29 @@ test('without Corosync, it needs --dev, and keeps its data and its jobs when tsx
 
 test('on three daemons, it continues through a SIGKILL and a partition', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
-  const [one, two, three] = [cluster.node(1), cluster.node(2), cluster.node(3)]
-  const [first, second, third] = [start(one), start(two), start(three)]
+  const one = cluster.node(1)
+  const two = cluster.node(2)
+  const three = cluster.node(3)
+  const first = start(one)
+  const second = start(two)
+  const third = start(three)
   const apps = [first, second, third]
   for (const app of apps) await app.expect(/listens on no port.*port 3000/s)
   let token = 0
+
   async function takeTurns(...hosts: ClusterNode[]): Promise<void> {
     const tokens = await Promise.all(hosts.map(report))
     ok(Math.min(...tokens) > token && new Set(tokens).size === hosts.length, `${tokens} after ${token}`)
     token = Math.max(...tokens)
   }
+
   const listRuns = (of = apps) => of.flatMap(({ output }) => output.match(/Clean-up \d+/g) ?? [])
+
   async function untilNextRun(...of: typeof apps): Promise<void> {
     const { length } = listRuns(of)
     await waitUntil(() => listRuns(of).length > length)
   }
+
   await takeTurns(one, two, three)
   await untilNextRun(...apps)
   is(JSON.parse(await quorate(one, 'status --json')).quorum, true)
@@ -155,6 +166,7 @@ test('a second process leaves the first alone, which exits when its replica stop
 asRoot('the errors lead a user to a running node, and leave nothing open', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1 })
   const host = cluster.node(1)
+
   async function attempt(): Promise<string> {
     const app = follow(
       host.spawn(process.execPath, [...process.execArgv, 'test/support/programs/unprivileged-node.ts']),
@@ -162,15 +174,18 @@ asRoot('the errors lead a user to a running node, and leave nothing open', async
     equal(await app.exit, [0, null], app.output)
     return app.output
   }
+
   const [, admit = ''] = /run as root: (.*-R)/.exec(await attempt()) ?? []
   await host.exec('sh', [
     '-c',
     `chmod 755 /run; mkdir -p /etc/corosync/uidgid.d; ${admit.replaceAll('NAME', 'nobody')}`,
   ])
   match(await attempt(), "Create its folder for this user, or choose another path with the option 'operator'")
+
   // A trial as root leaves this folder behind.
   await host.exec('install', ['-d', '-m', '700', '/run/shop'])
   match(await attempt(), 'Create its folder for this user')
+
   await host.exec('install', ['-d', '-o', 'nobody', '/run/shop'])
   match(await attempt(), /unix:\/run\/shop\/operator.*already has a node/s)
 })

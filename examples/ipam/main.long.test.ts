@@ -21,6 +21,7 @@ test('the client program can run twice', async () => {
   const group = await DevGroup.open(v2.service, options)
   const program = [...process.execArgv, fileURLToPath(new URL('./client.ts', import.meta.url))]
   const env = { QUORATE_URL: nodeids.map((nodeid) => group.url(nodeid)).join(' ') }
+
   for (const _ of [1, 2]) {
     const { stdout } = await promisify(execFile)(process.execPath, program, { env })
     match(
@@ -28,6 +29,7 @@ test('the client program can run twice', async () => {
       /^Ann has 10.0.0.1 until .*\nCyd has to wait.*\n(.*belongs.*\n)+10.0.0.2 is free\nLeases of Ann: \[\]\n$/,
     )
   }
+
   await group.close()
 })
 
@@ -46,9 +48,11 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
   for (const nodeid of nodeids) {
     await group.crash(nodeid)
     await group.restart(nodeid, v2.service)
+
     // This client knows only the node that was just upgraded.
     await using near = connect<typeof v1.service>(group.url(nodeid))
     leases.push(await near.submit.allocate({ pool: 'lan', owner: 'ann' }))
+
     equal(await near.query.leasesOf('ann'), leases)
     if (nodeid < 3) is(group.node(nodeid).replica.version, 1)
   }

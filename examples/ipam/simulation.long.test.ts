@@ -26,8 +26,9 @@ test('no lease lies outside of the ranges of its pool, before or after the upgra
     },
     client({ submit, random, waiting }) {
       if (waiting > 3) return
-      if (random.oneIn(5)) submit('createPool', lan)
-      else if (random.oneIn(20)) {
+      if (random.oneIn(5)) {
+        submit('createPool', lan)
+      } else if (random.oneIn(20)) {
         submit('addRange', { ...lan, range: { ...lan.range, network: `10.0.${random.below(4)}` } })
       } else {
         submit('allocate', request).andThen((lease, { submit }) => submit('release', lease))

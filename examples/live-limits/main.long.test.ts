@@ -11,10 +11,12 @@ import { service } from './service.ts'
 test("the program of a user's service shows and changes its settings", async () => {
   await using group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
   const program = fileURLToPath(new URL('./main.ts', import.meta.url))
+
   const run = async (nodeid: number, ...args: string[]): Promise<string> => {
     const all = [...process.execArgv, program, ...args, '--url', group.url(nodeid)]
     return (await promisify(execFile)(process.execPath, all)).stdout
   }
+
   is(await run(2, 'config', 'set', 'ticketsMax', '0'), 'ticketsMax is 0 on all nodes\n')
   match(await run(3, 'config', 'ls', 'tickets'), /ticketsMax +0 +3 +\S+ on node 2 +group +Number of tickets/)
   match(await run(1, 'call', 'buy', '"ann"').catch(String), /Sold out \(limit: 0\)/)

@@ -61,6 +61,7 @@ async function createSite(urls: readonly string[]) {
     logLevel: 'warn',
     server: { port: 0 },
   })
+
   return Object.assign(site, { [Symbol.asyncDispose]: () => site.close() })
 }
 
@@ -75,26 +76,35 @@ const inBrowser = (script: Script) => async (): Promise<void> => {
     allowedHosts: ['127.0.0.1'],
     limits: { deadlineMs: 60_000 },
   })
+
   await using site = await createSite([1, 2, 3].map((id) => group.url(id)))
   await site.listen()
   await using browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
   const problems: string[] = []
+
   async function open(user: string): Promise<Page> {
     const page = await browser.newPage()
+
     page.setDefaultTimeout(hangLimitMs)
     page.on('pageerror', (error) => problems.push(`${error}`))
+
     // The browser itself reports each failed connection. React's warnings have a location in its code.
     page.on(
       'console',
       (message) =>
         /react/.test(message.location().url) && message.type() === 'error' && problems.push(message.text()),
     )
+
     await page.goto(`${site.resolvedUrls?.local[0]}`)
     await logIn(page, user)
+
     await expectSeats(page, [], [])
+
     return page
   }
+
   await script(open, group)
+
   equal(problems, [])
 }
 
@@ -129,14 +139,17 @@ browserTest(
   "after a logout, the next user never sees the previous one's seats",
   inBrowser(async (open) => {
     const page = await open('ann')
+
     await click(page, 'A1')
     await expectSeats(page, ['A1: held'], ['A1'])
+
     const listTexts = await recordTexts(page)
     await click(page, 'Log out')
     await logIn(page, 'bob')
     await click(page, 'B2')
     await expectSeats(page, ['B2: held'], ['A1', 'B2'])
     equal([...new Set((await listTexts()).join().match(/\w\d: held/g))], ['B2: held'])
+
     await click(page, 'Log out')
     await logIn(page, 'ann')
     await expectSeats(page, ['A1: held'], ['A1', 'B2'])
@@ -148,11 +161,13 @@ browserTest(
   inBrowser(async (open) => {
     const page = await open('ann')
     let tokens = 0
+
     await page.route('**/login/bob', async (route) => {
       const token = new SignJWT({ sub: 'bob', aud: 'seats' }).setProtectedHeader({ alg: 'HS256' })
       tokens += 1
       await route.fulfill({ body: await token.setExpirationTime('6s').sign(Buffer.from(secret)) })
     })
+
     await click(page, 'Log out')
     await logIn(page, 'bob')
     await page.getByLabel('Search').click()
@@ -161,6 +176,7 @@ browserTest(
     const before = tokens
     await waitUntil(() => tokens >= before + 2, 'a refreshed token has expired, too')
     await page.keyboard.type('3')
+
     equal(await page.locator('fieldset button').allTextContents(), ['C3'])
     equal(
       (await listTexts()).filter((text) => !text.includes('Live')),
@@ -173,12 +189,15 @@ test('the component renders on a server, without a request', async () => {
   await using site = await createSite([])
   let tokens = 0
   await using client = connect('http://127.0.0.1:1', { token: () => `${++tokens}` })
+
   // An import would add React's stand-ins for the types of the DOM to the whole workspace.
   const require = createRequire(import.meta.url)
   const { createElement } = require('react')
   const { renderToString } = require('react-dom/server')
+
   const { Seats } = await site.ssrLoadModule('/seats.tsx')
   match(renderToString(createElement(Seats, { client })), 'Connecting …')
+
   await new Promise(setImmediate)
   is(tokens, 0)
 })

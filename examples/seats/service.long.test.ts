@@ -23,11 +23,13 @@ const codeOf = (call: Promise<unknown>): Promise<string> =>
 test('a hold expires, unless the seat is being paid', () => {
   const stage = new MachineStage(machine)
   const ann = stage.as({ name: 'user:ann', role: 'client' })
+
   for (const seat of ['A1', 'A2']) ann.hold(seat)
   ann.buy('A2')
   stage.advance(600_000)
   const listTaken = () => [...stage.state.seats].filter(([, { status }]) => status !== 'free')
   equal(listTaken(), [['A2', { holder: 'user:ann', status: 'paying' }]])
+
   stage.endEffect('A2', { status: 'done', result: false })
   equal(listTaken(), [])
 })
@@ -40,11 +42,13 @@ test("users buy seats with their JWTs, and cannot buy each other's", async () =>
     insecure: false,
     limits: { deadlineMs: 60_000 },
   })
+
   const client = (token: string) =>
     connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
   await using ann = client(await sign('ann'))
   await using bob = client(await sign('bob'))
   await using forger = client(await sign('ann', Buffer.from('another secret')))
+
   await ann.submit.hold('A1')
   await bob.submit.hold('B1')
   const attempts = [
@@ -53,12 +57,15 @@ test("users buy seats with their JWTs, and cannot buy each other's", async () =>
     forger.submit.buy('A1'),
     ann.submit.buy('A1'),
   ]
+
   equal(await Promise.all(attempts.map(codeOf)), ['taken', 'not-held', 'unauthorized', 'done'])
+
   for await (const seats of ann.watch.mine()) {
     if (seats[0]?.after?.status !== 'sold') continue
     equal(seats, [{ key: 'A1', after: { holder: 'user:ann', status: 'sold' } }])
     break
   }
+
   equal([charged, await bob.query.isFree('A1')], [['user:ann'], false])
 })
 

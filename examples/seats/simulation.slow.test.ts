@@ -6,11 +6,11 @@ import play from './simulation.ts'
 const file = new URL('simulation.ts', import.meta.url)
 
 test('a seed plays the same run, whatever its process has played before', async () => {
-  const [first, second, both] = [
-    await runSimulation(file, { seed: 1 }),
-    await runSimulation(file, { seed: 2 }),
-    await runSimulation(file, { seeds: 2 }),
-  ]
+  const first = await runSimulation(file, { seed: 1 })
+  const second = await runSimulation(file, { seed: 2 })
+
+  const both = await runSimulation(file, { seeds: 2 })
+
   ok(both.events['fault crash'] && both.commands['buy']?.succeeded)
   equal(both.steps, first.steps + second.steps)
 })

@@ -29,9 +29,11 @@ function settled(...entries: CmapEntry[]): KnownEntries {
 
 test('several changes of a key become one difference, from the reported value to the newest one', () => {
   const known = settled(entry('k', 1), entry('b', 1))
+
   for (const each of [change(1, 2), change(2, 3), change(1, undefined, 'b'), change(undefined, 7, 'a')]) {
     known.record(each)
   }
+
   equal(shown(known.flush()), [
     ['a', undefined, 7],
     ['b', 1, undefined],
@@ -49,7 +51,9 @@ test('several changes of a key become one difference, from the reported value to
 
 test('a key that returns to its reported value has no difference', () => {
   const known = settled(entry('k', 1))
+
   for (const each of [change(1, undefined), change(undefined, 2), change(2, 1)]) known.record(each)
+
   equal(known.flush(), [])
 })
 
@@ -59,9 +63,11 @@ test('a change that arrived before the entries were read does not replace the va
     [change(3, undefined), change(undefined, 3)],
   ]) {
     const known = new KnownEntries()
+
     for (const each of chain) known.record(each)
     known.setEntries([entry('k', 3)])
     known.flush()
+
     equal(number(known.entries[0]), 3)
   }
 })
@@ -75,7 +81,9 @@ const takeEach = (known: KnownEntries, changes: CmapChange[]): unknown[] =>
 
 test('only changes that were made after the entries were read are reported', () => {
   const changes = [change(1, 2), change(2, 3), change(3, 4)]
+
   equal(takeEach(settled(entry('k', 3)), changes), [['k', 3, 4]])
+
   const gone = [change(1, undefined), change(undefined, 5)]
   equal(takeEach(settled(), gone), [['k', undefined, 5]])
 })
@@ -84,12 +92,15 @@ test('the reported changes lead from the value that was read to the newest value
   const values = [undefined, 1, 2, 1, undefined, 3, 1, 4]
   const changes = values.slice(1).map((after, i) => change(values[i], after))
   const steps = changes.map((each) => ['k', number(each.oldValue), number(each.value)])
+
   for (let read = 0; read < values.length; read++) {
     for (let held = 0; held <= read; held++) {
       const known = new KnownEntries()
+
       for (const each of changes.slice(0, held)) known.record(each)
       known.setEntries(values[read] === undefined ? [] : [entry('k', values[read] as number)])
       known.flush()
+
       const first = number(known.entries[0])
       const reported = takeEach(known, changes.slice(held))
       equal(reported, steps.slice(steps.length - reported.length), `${read} changes read, ${held} received`)
@@ -100,10 +111,12 @@ test('the reported changes lead from the value that was read to the newest value
 
 test('after an interruption, the new entries are compared with the reported ones', () => {
   const known = settled(entry('a', 1), entry('b', 1), entry('c', 1))
+
   known.record(change(1, 9, 'a'))
   known.interrupt()
   known.record(change(undefined, 5, 'd'))
   equal(known.flush(), [])
+
   known.setEntries([entry('a', 1), entry('b', 2)])
   equal(shown(known.flush()), [
     ['b', 1, 2],
@@ -114,15 +127,19 @@ test('after an interruption, the new entries are compared with the reported ones
 
 test('a number that Corosync increments in place is reported, although the change has no old value', () => {
   const known = settled(entry('k', 1))
+
   known.record({ event: 'MODIFY', key: 'k', value: value(2), oldValue: undefined })
+
   equal(shown(known.flush()), [['k', 1, 2]])
 })
 
 test('a change of the statistics is reported, although Corosync sends equal old and new values', () => {
   const known = settled(entry('k', 1), entry('gone', 1))
+
   known.record({ event: 'MODIFY', key: 'k', value: value(5), oldValue: value(5) })
   known.record({ event: 'ADD', key: 'new', value: value(3), oldValue: value(3) })
   known.record({ event: 'DELETE', key: 'gone', value: value(4), oldValue: value(4) })
+
   equal(shown(known.flush()), [
     ['gone', 1, undefined],
     ['k', 1, 5],
@@ -140,8 +157,10 @@ test('a value has changed if its type or its content differs', () => {
     [bytes(1, 2), bytes(1, 3), false],
     [makeValue('double', Number.NaN), makeValue('double', Number.NaN), true],
   ] as const
+
   const entries = (found: CmapValue | undefined): CmapEntry[] =>
     found === undefined ? [] : [{ key: 'k', ...found }]
+
   for (const [one, other, same] of cases) {
     const known = settled(...entries(one))
     known.setEntries(entries(other))
@@ -168,11 +187,13 @@ async function read(unread: UnreadChanges, count: number): Promise<unknown[]> {
 
 test('changes are read in order, whether the reader waits for them or not', async () => {
   const unread = new UnreadChanges(5)
+
   unread.push(set('a', 1, 2))
   const all = read(unread, 3)
   await null
   unread.push(set('a', 2, 3))
   unread.push(set('b', undefined, 1))
+
   equal(await all, [
     ['set', 'a 1 2'],
     ['set', 'a 2 3'],
@@ -182,9 +203,11 @@ test('changes are read in order, whether the reader waits for them or not', asyn
 
 test('too many unread sets of changes are joined into one, and later sets follow it', async () => {
   const unread = new UnreadChanges(2)
+
   for (const each of [set('a', 1, 2), set('b', 1, undefined), set('a', 2, 3), set('a', 3, 4)]) {
     unread.push(each)
   }
+
   equal(await read(unread, 2), [
     ['set', 'a 1 3', 'b 1 undefined'],
     ['set', 'a 3 4'],
@@ -193,10 +216,12 @@ test('too many unread sets of changes are joined into one, and later sets follow
 
 test('joined changes that cancel each other out leave nothing to read', async () => {
   const unread = new UnreadChanges(1)
+
   unread.push(set('a', 1, 2))
   unread.push(set('a', 2, 1))
   const next = read(unread, 1)
   unread.push(set('b', 1, 2))
+
   equal(await next, [['set', 'b 1 2']])
 })
 
@@ -212,9 +237,11 @@ test('the end of the iteration reaches all readers, and unread changes are dropp
   const unread = new UnreadChanges(5)
   const reader = unread.read()
   const waiting = [reader.next(), reader.next()]
+
   unread.end()
   unread.push(set('a', 1, 2))
   for (const each of [...waiting, reader.next()]) equal(await each, { done: true, value: undefined })
+
   const other = new UnreadChanges(5)
   other.push(set('a', 1, 2))
   other.end()
@@ -226,7 +253,9 @@ test('an error is thrown by one call of next, and ends the iteration', async () 
     const unread = new UnreadChanges(5)
     const reader = unread.read()
     const first = early ? reader.next() : undefined
+
     unread.end(new Error('failed'))
+
     is(await (first ?? reader.next()).catch(({ message }) => message), 'failed')
     is((await reader.next()).done, true)
   }

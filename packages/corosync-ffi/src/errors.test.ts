@@ -21,6 +21,7 @@ test('CS_OK does not throw', () => {
 test('every status but CS_OK throws an error that names the status and the C function', () => {
   for (const [code, status] of Object.entries(statuses).filter(([code]) => code !== 'CS_OK')) {
     const error = failure(status)
+
     is(error.code, code)
     is(error.call, 'cpg_join')
     is(error.name, 'CorosyncError')
@@ -30,6 +31,7 @@ test('every status but CS_OK throws an error that names the status and the C fun
 
 test('the hint says what to do, and is part of the message', () => {
   const error = failure(statuses.CS_ERR_ACCESS)
+
   match(error.hint ?? '', 'uid: NAME')
   match(error.hint ?? '', 'corosync-cfgtool -R')
   match(error.message, error.hint ?? '')
@@ -61,7 +63,9 @@ test('an error without a known fix has no hint', () => {
 
 test('a hint and a cause can be given', () => {
   const cause = new Error('dlopen')
+
   const error = new CorosyncError('LIBRARY_MISSING', 'cpg_join', 'Install it.', cause)
+
   is(error.message, 'cpg_join: LIBRARY_MISSING. Install it.')
   is(error.cause, cause)
 })
@@ -80,10 +84,12 @@ if (header === '') console.log(explainMissingHeader('corotypes.h'))
 
 headerTest('the statuses are exactly those of corotypes.h', () => {
   const enumeration = /typedef enum \{([^}]*)\} cs_error_t;/.exec(readFileSync(header, 'utf8'))?.[1] ?? ''
+
   const declared = [...enumeration.matchAll(/(\w+) = (\d+)/g)].map(([, code, status]) => [
     code,
     Number(status),
   ])
+
   equal(Object.entries(statuses), declared)
 })
 

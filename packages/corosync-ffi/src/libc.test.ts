@@ -4,16 +4,21 @@ import { addressOf, copyMemory, copyUint32s } from './libc.ts'
 
 test('a copy contains the bytes and has its own memory', () => {
   const source = Buffer.from('hello world')
+
   const copy = copyMemory(addressOf(source) + 6n, 5)
   is(copy.toString(), 'world')
+
   source.fill(0)
   is(copy.toString(), 'world')
 })
 
 test('two copies share no memory', () => {
   const source = Buffer.from('abc')
-  const [one, other] = [copyMemory(addressOf(source), 3), copyMemory(addressOf(source), 3)]
+  const one = copyMemory(addressOf(source), 3)
+  const other = copyMemory(addressOf(source), 3)
+
   one.fill(0)
+
   is(other.toString(), 'abc')
   not.equal(addressOf(one), addressOf(other))
 })

@@ -55,7 +55,9 @@ for (const { library, header } of headers) {
     const functions = library.table.prototypes.filter((prototype) => !prototype.startsWith('typedef'))
     const bound = functions.map((prototype) => parsePrototype(prototype).name)
     const declared = declaredFunctions(readFileSync(file, 'utf8'))
+
     const expected = declared.filter((name) => leftOut[header]?.test(name) === false)
+
     equal([...bound].sort(), [...expected].sort())
   })
 }
@@ -76,9 +78,12 @@ const mappings = [
 for (const { folder, header, names } of mappings) {
   const file = findHeader(header) ?? ''
   const headerTest = file === '' ? test.skip : test
+
   headerTest(`the README of ${folder} maps the calls, callbacks and flags of ${header}`, () => {
     const readme = readFileSync(new URL(`../../${folder}/README.md`, import.meta.url), 'utf8')
+
     const declared = words(readFileSync(file, 'utf8')).match(names)
+
     equal(
       declared?.filter((name) => !readme.includes(`\`${name}\``)),
       [],

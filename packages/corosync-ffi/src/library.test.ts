@@ -37,6 +37,7 @@ function failureOf(run: () => unknown): CorosyncError {
 
 test('the first use of a missing library fails with LIBRARY_MISSING and names the package', () => {
   const error = failureOf(() => missing.call('abs', 1))
+
   equal([error.code, error.call], ['LIBRARY_MISSING', 'abs'])
   match(error.message, 'libquorate-does-not-exist.so.1')
   match(error.message, 'apt-get install libquorate1')
@@ -50,10 +51,12 @@ test('if koffi cannot be loaded, the error names its cause, without advice to in
   const get = (): never => {
     throw new Error('no native module')
   }
+
   // This copy of the package has not loaded koffi yet.
   const copy = './library.ts?without-koffi'
   const other = (await import(copy)) as { Library: typeof Library }
   Object.defineProperty(koffi, 'exports', { get, configurable: true })
+
   try {
     throws(
       () => new other.Library(libc.table).call('abs', 1),
@@ -81,6 +84,7 @@ test('a function without a known prototype cannot be called', () => {
 
 test('a call returns for CS_OK and throws for any other status', () => {
   libc.call('abs', statuses.CS_OK)
+
   const error = failureOf(() => libc.call('abs', statuses.CS_ERR_ACCESS))
   equal([error.code, error.call], ['CS_ERR_ACCESS', 'abs'])
 })
@@ -88,6 +92,7 @@ test('a call returns for CS_OK and throws for any other status', () => {
 test('a call on another thread also throws for any status but CS_OK', async () => {
   await libc.callOnThread('abs', statuses.CS_OK)
   const error = await libc.callOnThread('abs', statuses.CS_ERR_TRY_AGAIN).catch((reason: unknown) => reason)
+
   is((error as CorosyncError).code, 'CS_ERR_TRY_AGAIN')
 })
 
@@ -97,6 +102,7 @@ test('a native function returns its status', () => {
 
 test('C code calls the first handler of a callback type, and later handlers are ignored', () => {
   let calls = 0
+
   const compare = libc.callback('compare_fn_t', () => {
     calls++
     return 0
@@ -105,6 +111,7 @@ test('C code calls the first handler of a callback type, and later handlers are 
     libc.callback('compare_fn_t', () => {}),
     compare,
   )
+
   libc.native('qsort')(new Uint32Array(2), 2, 4, compare)
   is(calls, 1)
 })
@@ -112,9 +119,13 @@ test('C code calls the first handler of a callback type, and later handlers are 
 test('two copies of this package can be loaded in one process', async () => {
   // The name is in a variable, because TypeScript refuses a literal name of an unknown module.
   const copy = './library.ts?copy'
+
   const other = (await import(copy)) as { Library: typeof Library }
+
   is(other.Library === Library, false)
+
   const prototypes = ['int abs (int n)', 'typedef void (*f_t) (struct cpg_ring_id ring_id)']
+
   for (const Copy of [Library, other.Library]) {
     const library = new Copy({ ...libc.table, prototypes })
     library.call('abs', 1)

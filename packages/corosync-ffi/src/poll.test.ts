@@ -32,8 +32,11 @@ for (const on of ['loop', 'thread'] as const) {
     const fd = openPipe()
     let read = 0
     const watch = watchReadable(fd, () => (read += drain(fd)), on)
+
     await sleep(20)
+
     is(read, 0)
+
     writeSync(fd, 'abc')
     await waitUntil(() => read === 3)
     writeSync(fd, 'de')
@@ -56,10 +59,13 @@ for (const on of ['loop', 'thread'] as const) {
     const fd = openPipe()
     let calls = 0
     const watch = watchReadable(fd, () => (calls += drain(fd)), on)
+
     watch.stop()
     writeSync(fd, 'a')
     await sleep(quietMs)
+
     is(calls, 0)
+
     watch.start()
     await waitUntil(() => calls === 1)
     watch.stop()
@@ -74,10 +80,13 @@ for (const on of ['loop', 'thread'] as const) {
     const fd = openPipe()
     let calls = 0
     const watch = watchReadable(fd, () => calls++, on)
+
     writeSync(fd, 'a')
     watch.close()
     await sleep(quietMs)
+
     is(calls, 0)
+
     closeSync(fd)
   })
 
@@ -92,16 +101,21 @@ for (const on of ['loop', 'thread'] as const) {
       },
       on,
     )
+
     writeSync(fd, 'a')
     await waitUntil(() => calls > 0)
     await sleep(quietMs)
+
     is(calls, 1)
+
     closeSync(fd)
   })
 
   watching('throws for a descriptor that is not open', () => {
     const fd = openPipe()
+
     closeSync(fd)
+
     throws(() => watchReadable(fd, () => {}, on), /EBADF/)
     throws(() => watchReadable(-1, () => {}, on))
   })
@@ -117,9 +131,12 @@ for (const on of ['loop', 'thread'] as const) {
       },
       on,
     )
+
     writeSync(fd, 'a')
     const [error] = await once(process, 'uncaughtException')
+
     match((error as Error).message, 'thrown in the callback')
+
     writeSync(fd, 'b')
     await waitUntil(() => calls === 2)
     watch.close()
@@ -148,10 +165,13 @@ for (const on of ['loop', 'thread'] as const) {
       const watch = watchReadable(openSync(process.argv[1], 'r+'), () => {}, '${on}')
       const closeAfter = (ms) => setTimeout(() => { watch.close(); console.log('closed') }, ms).unref()
       ${code}`
+
     spawnSync('mkfifo', [join(folder, 'alone')])
+
     const args = [...process.execArgv, '--input-type=module', '-e', program, join(folder, 'alone')]
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
     is(status, 0, stderr)
+
     return stdout.trim()
   }
 

@@ -31,23 +31,29 @@ function reconnectorWith(...attempts: ConnectionPlan[]) {
     down: (error) => void events.push(`down ${(error as CorosyncError).code ?? error.message}`),
     up: () => void events.push('up'),
   })
+
   return { reconnector, events, end: () => ends.at(-1)?.(gone()) }
 }
 
 test('a connection that ends is replaced by a new one', async () => {
   const { reconnector, events, end } = reconnectorWith({})
+
   await reconnector.open()
   end()
   is(reconnector.current, undefined)
+
   await waitUntil(() => events.includes('up'))
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'begun 2', 'up'])
   is(reconnector.current === undefined, false)
+
   await reconnector.close()
 })
 
 test('if the first connection fails, `open` fails and does not try again', async () => {
   const failing = reconnectorWith({ connect: () => Promise.reject(gone()) })
+
   is(await failing.reconnector.open().catch(({ code }) => code), 'CS_ERR_LIBRARY')
+
   await sleep(200)
   equal(failing.events, [])
 })
@@ -58,10 +64,12 @@ for (const how of ['ends', 'fails'] as const) {
   test(`a new connection that ${how} during \`resume\` is reported, even with the same error as before`, async () => {
     const resume = async (): Promise<void> => (how === 'ends' ? end() : Promise.reject(gone()))
     const { reconnector, events, end } = reconnectorWith({}, { resume }, {})
+
     await reconnector.open()
     end()
     await waitUntil(() => events.includes('up'))
     await reconnector.close()
+
     is(events.filter((event) => event === 'down CS_ERR_LIBRARY').length, 2)
   })
 }
@@ -77,10 +85,13 @@ test('attempts go on after errors, and each kind of error is reported once', asy
     refuse('CS_ERR_ACCESS'),
     {},
   )
+
   await reconnector.open()
   end()
   await waitUntil(() => events.includes('up'))
+
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'down CS_ERR_ACCESS', 'begun 5', 'up'])
+
   await reconnector.close()
 })
 
@@ -102,10 +113,12 @@ test('a connection that ends or fails during `resume` is replaced once', async (
     { resume: async () => end() },
     {},
   )
+
   end = all.end
   await all.reconnector.open()
   all.end()
   await waitUntil(() => all.events.includes('up'))
+
   equal(all.events, [
     'begun 1',
     'down CS_ERR_LIBRARY',
@@ -122,6 +135,7 @@ test('a connection that ends or fails during `resume` is replaced once', async (
     'begun 5',
     'up',
   ])
+
   await all.reconnector.close()
 })
 
@@ -136,6 +150,7 @@ test('close waits for an attempt in flight, and closes its connection', async ()
     return held
   }
   const { reconnector, events, end } = reconnectorWith({}, { connect })
+
   await reconnector.open()
   end()
   await waitUntil(() => attempted)
@@ -143,6 +158,7 @@ test('close waits for an attempt in flight, and closes its connection', async ()
   proceed()
   await closed
   await sleep(300)
+
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'begun 2', 'closed 2'])
 })
 
@@ -153,11 +169,13 @@ test('close waits 2 seconds for an attempt that does not end', async () => {
     return new Promise(() => undefined)
   }
   const { reconnector, end } = reconnectorWith({}, { connect })
+
   await reconnector.open()
   end()
   await waitUntil(() => attempted)
   const startMs = performance.now()
   await reconnector.close()
+
   ok(performance.now() - startMs > 1900)
 })
 

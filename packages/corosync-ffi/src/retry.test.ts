@@ -9,16 +9,20 @@ const busy = (): CorosyncError => new CorosyncError('CS_ERR_TRY_AGAIN', 'cpg_joi
 
 test('an attempt is repeated while it fails with CS_ERR_TRY_AGAIN', async () => {
   let attempts = 0
+
   const value = await tryAgain(hourMs, () => {
     if (++attempts < 4) throw busy()
     return 'done'
   })
+
   equal([value, attempts], ['done', 4])
 })
 
 test('a rejected promise counts as a failed attempt', async () => {
   let attempts = 0
+
   const attempt = async (): Promise<number> => (++attempts < 2 ? Promise.reject(busy()) : attempts)
+
   is(await tryAgain(hourMs, attempt), 2)
 })
 
@@ -37,6 +41,7 @@ test('after the time limit, CS_ERR_TRY_AGAIN is thrown and names the limit', asy
   const error = await tryAgain(60, () => {
     throw busy()
   }).catch((reason: unknown) => reason)
+
   is((error as CorosyncError).code, 'CS_ERR_TRY_AGAIN')
   match(
     (error as CorosyncError).message,

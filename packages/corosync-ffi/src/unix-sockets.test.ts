@@ -41,7 +41,9 @@ async function listen(backlog: number): Promise<Server> {
 
 test('unixListener identifies the listening process before that process has accepted the connection', async () => {
   const server = await listen(511)
+
   equal(unixListener(`@${name}`), { pid: process.pid, uid: process.geteuid?.() })
+
   server.close()
   await once(server, 'close')
   is(unixListener(`@${name}`), null)

@@ -64,6 +64,7 @@ test('a fragment is decoded, even if its numbers use all 32 bits', () => {
 
 test('a pack has a fixed format and may contain empty messages', () => {
   is(pack('ab', '').toString('hex'), '51630102020000006162' + '00000000')
+
   const frame = decodeFrame(pack('hello', '', 'x'))
   is(frame?.type, 'pack')
   if (frame?.type === 'pack') {
@@ -76,10 +77,12 @@ test('a pack has a fixed format and may contain empty messages', () => {
 
 test('a pack is refused unless its messages fill it exactly', () => {
   const whole = pack('hello', 'x')
+
   const validLengths = [pack().length, pack('hello').length, whole.length]
   for (let length = pack().length; length <= whole.length; length++) {
     is(decodeFrame(whole.subarray(0, length)) !== undefined, validLengths.includes(length), `${length} bytes`)
   }
+
   const beyond = pack('hello')
   beyond.writeUInt32LE(2 ** 32 - 1, 4)
   is(decodeFrame(beyond), undefined)
@@ -87,14 +90,18 @@ test('a pack is refused unless its messages fill it exactly', () => {
 
 test('a frame is decoded from any offset of a larger buffer', () => {
   const memory = Buffer.concat([Buffer.from('xyz'), encodedFragment(7, 0, 2, 'part')])
+
   const frame = decodeFrame(memory.subarray(3))
+
   is(frame?.type === 'fragment' && frame.number, 7)
 })
 
 test('decoding copies nothing', () => {
   const memory = Buffer.concat([wholeHeader, Buffer.from('hello')])
   const frame = decodeFrame(memory)
+
   memory[4] = 'j'.charCodeAt(0)
+
   is(frame?.type === 'whole' && Buffer.from(frame.bytes).toString(), 'jello')
 })
 
@@ -121,7 +128,9 @@ test('decoding random bytes neither throws nor reads beyond their end', () => {
   const random = randomNumbers(4711)
   for (let i = 0; i < 20_000; i++) {
     const bytes = Buffer.from(random() % 2 ? encodedFragment(1, 0, 2, 'part') : [...wholeHeader, 1, 2, 3])
+
     for (let n = random() % 4; n >= 0; n--) bytes[random() % bytes.length] = random()
+
     const frame = decodeFrame(bytes.subarray(0, random() % (bytes.length + 1)))
     if (frame?.type === 'fragment') ok(frame.index < frame.count && frame.part.length <= 4)
     if (frame?.type === 'whole') ok(frame.bytes.length <= bytes.length - wholeHeaderBytes)
@@ -148,6 +157,7 @@ function addAll(reassembly: Reassembly, from: Member, ...fragments: Fragment[]):
 
 test('the last fragment completes the message', () => {
   const reassembly = new Reassembly(100)
+
   equal(addAll(reassembly, ann, fragment(1, 0, 3, 'ab'), fragment(1, 1, 3, 'cd'), fragment(1, 2, 3, 'e')), [
     undefined,
     undefined,
@@ -174,17 +184,21 @@ test('a completed message is remembered across a partition, until its sender lea
 
 test('fragments of different senders are not mixed', () => {
   const reassembly = new Reassembly(100)
+
   reassembly.add(ann, fragment(1, 0, 2, 'a'))
   reassembly.add(bob, fragment(1, 0, 2, 'b'))
+
   equal(addAll(reassembly, ann, fragment(1, 1, 2, 'A')), ['aA'])
   equal(addAll(reassembly, bob, fragment(1, 1, 2, 'B')), ['bB'])
 })
 
 test('a reset drops unfinished messages, and their remaining fragments are ignored', () => {
   const reassembly = new Reassembly(100)
+
   reassembly.add(ann, fragment(1, 0, 2, 'a'))
   reassembly.add(bob, fragment(1, 0, 2, 'b'))
   reassembly.reset()
+
   is(reassembly.bytes, 0)
   equal(addAll(reassembly, ann, fragment(1, 1, 2, 'A')), [undefined])
   equal(addAll(reassembly, bob, fragment(1, 1, 2, 'B')), [undefined])
@@ -192,12 +206,15 @@ test('a reset drops unfinished messages, and their remaining fragments are ignor
 
 test('a message completes if it is sent again from its first fragment', () => {
   const reassembly = new Reassembly(100)
+
   const again = [fragment(1, 1, 2, 'x'), fragment(2, 0, 2, 'a'), fragment(2, 1, 2, 'A')]
+
   equal(addAll(reassembly, ann, ...again), [undefined, undefined, 'aA'])
 })
 
 test('the first fragment of a message drops the unfinished message of the same sender', () => {
   const reassembly = new Reassembly(100)
+
   equal(
     addAll(
       reassembly,
@@ -216,7 +233,9 @@ test('the first fragment of a message drops the unfinished message of the same s
 test('a message with a missing fragment does not complete', () => {
   for (const indexes of [[1], [1, 2], [0, 2], [0, 2, 1], [0, 0, 2], [0, 1, 1, 2]]) {
     const reassembly = new Reassembly(100)
+
     const fragments = indexes.map((index) => fragment(1, index, 3, 'a'))
+
     equal(
       addAll(reassembly, ann, ...fragments),
       indexes.map(() => undefined),
@@ -232,6 +251,7 @@ test('the first fragment decides how many fragments a message has', () => {
 
 test('a message over the size limit is dropped, and later messages arrive', () => {
   const reassembly = new Reassembly(4)
+
   equal(addAll(reassembly, ann, fragment(1, 0, 2, 'abc'), fragment(1, 1, 2, 'de')), [undefined, undefined])
   is(reassembly.bytes, 0)
   equal(addAll(reassembly, ann, fragment(2, 0, 2, 'abc'), fragment(2, 1, 2, 'd')), [undefined, 'abcd'])
@@ -249,10 +269,12 @@ test('a huge fragment count reserves no memory', () => {
 test('a message of too many tiny fragments is dropped', () => {
   const reassembly = new Reassembly(1_000_000)
   let held = 0
+
   for (let index = 0; index < 2000; index++) {
     reassembly.add(ann, fragment(1, index, 2 ** 32 - 1, 'a'))
     held = Math.max(held, reassembly.bytes)
   }
+
   ok(held < 400, `${held} parts were held`)
   is(reassembly.bytes, 0)
 })
@@ -261,7 +283,9 @@ test('a completed message does not share memory with its fragments', () => {
   const reassembly = new Reassembly(100)
   const parts = [fragment(1, 0, 2, 'ab'), fragment(1, 1, 2, 'cd')]
   const bytes = parts.map((part) => reassembly.add(ann, part))[1] as Uint8Array
+
   for (const { part } of parts) part.fill(0)
+
   is(Buffer.from(bytes).toString(), 'abcd')
 })
 

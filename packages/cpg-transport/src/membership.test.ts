@@ -53,6 +53,7 @@ async function inNoTime<T>(work: () => Promise<T>): Promise<T> {
 test('a join that timed out reports nothing, even if a view arrives before the handles close', async () => {
   const { open: openCpg } = Cpg
   const { open: openQuorum } = Quorum
+
   Cpg.open = async (handlers = {}) => new LateCpg(handlers) as unknown as Cpg
   Quorum.open = async () => ({ type: 'set', track() {}, async close() {} }) as unknown as Quorum
   const reported: (TransportEvent['type'] | 'joined' | 'ended')[] = []
@@ -61,25 +62,32 @@ test('a join that timed out reports nothing, even if a view arrives before the h
     event: ({ type }: TransportEvent) => void reported.push(type),
     ended: () => void reported.push('ended'),
   }
+
   try {
     const membership = await Membership.open(options, listener)
+
     const failed = await inNoTime(() => membership.join('g').catch(String))
+
     match(String(failed), /No view arrived within 30 s/)
+
     await membership.close()
   } finally {
     Cpg.open = openCpg
     Quorum.open = openQuorum
   }
+
   equal(reported, [])
 })
 
 test('a confchg belongs to a ring change if it reports nodes that came or went', () => {
   const listed = (reason: CpgReason) => ({ ...self, reason })
+
   const change = (reason: CpgReason) => ({ group: 'g', members: [], joined: [], left: [listed(reason)] })
   for (const reason of ['NODEDOWN', 'NODEUP'] as const) is(toGroupChange(change(reason)).ringChanging, true)
   for (const reason of ['JOIN', 'LEAVE', 'PROCDOWN'] as const) {
     is(toGroupChange(change(reason)).ringChanging, false)
   }
+
   const both = { group: 'g', members: [], joined: [listed('NODEUP')], left: [listed('NODEDOWN')] }
   const { joined, left } = toGroupChange(both)
   equal([joined, left], [[listed('NODEUP')], [{ ...self, reason: 'node-lost' }]])
@@ -87,7 +95,9 @@ test('a confchg belongs to a ring change if it reports nodes that came or went',
 
 test("Corosync's reason for a departure is converted to a `LeaveReason`", () => {
   const reasons = ['LEAVE', 'PROCDOWN', 'NODEDOWN', 'UNDEFINED'] as const
+
   const left = reasons.map((reason) => ({ ...self, reason }))
+
   equal(
     toGroupChange({ group: 'g', members: [], joined: [], left }).left.map(({ reason }) => reason),
     ['left', 'process-died', 'node-lost', 'node-lost'],
@@ -165,12 +175,14 @@ test.after(() => {
 
 test('a join that cannot open one of its handles frees the others', async () => {
   const { open } = Quorum
+
   Quorum.open = () => Promise.reject(new Error('The daemon has died.'))
   const failed = await CpgChannel.join('g', options, () => {})
     .catch(String)
     .finally(() => {
       Quorum.open = open
     })
+
   match(String(failed), /The daemon has died/)
   is(handles, 0)
 })
@@ -178,21 +190,26 @@ test('a join that cannot open one of its handles frees the others', async () => 
 test('a channel that is closing does not report room for new messages', async () => {
   const reported: string[] = []
   const channel = await CpgChannel.join('g', options, ({ type }) => void reported.push(type))
+
   await turn()
   while (channel.send(new Uint8Array(90)));
   const closed = channel.close()
   cpg.hasRoom = true
   await closed
+
   equal(reported, ['view'])
 })
 
 test('a channel reports when it has room again', async () => {
   const reported: string[] = []
   const channel = await CpgChannel.join('g', options, ({ type }) => void reported.push(type))
+
   while (channel.send(new Uint8Array(90)));
   cpg.hasRoom = true
   await waitUntil(() => reported.includes('drain'))
+
   is(channel.send(new Uint8Array(90)), true)
+
   await channel.close()
 })
 
@@ -206,6 +223,7 @@ test('closing a channel during a rejoin frees all handles, even if the daemon th
       cpg.expel()
     }
   })
+
   cpg.expel()
   await closed
   await waitUntil(() => handles === 0)
@@ -214,11 +232,13 @@ test('closing a channel during a rejoin frees all handles, even if the daemon th
 test('a retry timer that is started twice makes one attempt, and can be started again', async () => {
   let calls = 0
   const timer = new RetryTimer(() => calls++)
+
   timer.start()
   timer.start()
   await waitUntil(() => calls >= 1)
   await sleep(50)
   is(calls, 1)
+
   timer.start()
   await waitUntil(() => calls >= 2)
   await sleep(50)
@@ -228,9 +248,11 @@ test('a retry timer that is started twice makes one attempt, and can be started 
 test('a retry timer that is stopped makes no attempt', async () => {
   let calls = 0
   const timer = new RetryTimer(() => calls++)
+
   timer.start()
   timer.stop()
   await sleep(30)
+
   is(calls, 0)
 })
 
@@ -241,11 +263,14 @@ test('the pauses of a retry timer double, up to 20 ms', async () => {
     if (calledMs.length < 6) timer.start()
   })
   const beginMs = performance.now()
+
   timer.start()
   await waitUntil(() => calledMs.length >= 6)
+
   // The pauses are 1 + 2 + 4 + 8 + 16 + 20 ms, but each timer may fire a millisecond early.
   const tookMs = performance.now() - beginMs
   ok(tookMs >= 45, `six attempts within ${tookMs} ms`)
+
   timer.stop()
 })
 

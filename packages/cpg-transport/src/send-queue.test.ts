@@ -38,11 +38,13 @@ class Daemon {
     const frame = decodeFrame(bytes)
     if (frame?.type === 'whole') this.taken.push(Buffer.from(frame.bytes).toString())
     if (frame?.type === 'pack') this.taken.push(frame.messages.map((bytes) => Buffer.from(bytes)).join('+'))
+
     if (frame?.type === 'fragment') {
       this.fragments.push(frame)
       const { number, index, count, part } = frame
       this.taken.push(`${number}:${index}/${count}=${Buffer.from(part)}`)
     }
+
     return true
   }
 }
@@ -54,6 +56,7 @@ const lastFragment = { number: 1, index: 4 }
 
 test('a message that fits into one CPG message is sent at once', () => {
   const daemon = new Daemon()
+
   is(daemon.send(''), true)
   is(daemon.send('x'.repeat(wholeBytesMax)), true)
   equal(daemon.taken, ['', 'x'.repeat(wholeBytesMax)])
@@ -62,12 +65,15 @@ test('a message that fits into one CPG message is sent at once', () => {
 
 test('messages that the daemon refuses wait and keep their order', () => {
   const daemon = new Daemon()
+
   daemon.room = 1
   for (const text of ['a', 'b', 'c']) is(daemon.send(text), true)
   equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [['a'], false, true])
+
   daemon.room = 2
   daemon.queue.flush()
   equal([daemon.taken, daemon.queue.needsFlush], [['a', 'b'], true])
+
   daemon.room = 9
   is(daemon.send('d'), true)
   equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [['a', 'b', 'c', 'd'], true, false])
@@ -75,26 +81,31 @@ test('messages that the daemon refuses wait and keep their order', () => {
 
 test('the queue copies a message that must wait, so the caller can reuse its buffer', () => {
   const daemon = new Daemon()
+
   daemon.room = 0
   const bytes = Buffer.from('abc')
   daemon.queue.send(bytes)
   bytes.fill('x')
   daemon.room = 1
   daemon.queue.flush()
+
   equal(daemon.taken, ['abc'])
 })
 
 test('a full queue refuses messages until it has room', () => {
   for (const limits of [{ queueMessagesMax: 2 }, { queueBytesMax: 6 }]) {
     const daemon = new Daemon(limits)
+
     daemon.room = 0
     equal(
       ['aaa', 'bbb', 'ccc'].map((text) => daemon.send(text)),
       [true, true, false],
     )
+
     daemon.room = 1
     daemon.queue.flush()
     equal([daemon.send('ddd'), daemon.send('eee')], [true, false])
+
     daemon.room = 9
     daemon.queue.flush()
     equal(daemon.taken, ['aaa', 'bbb', 'ddd'])
@@ -103,12 +114,15 @@ test('a full queue refuses messages until it has room', () => {
 
 test('an empty queue accepts a message of any size', () => {
   const daemon = new Daemon({ queueBytesMax: 1, queueMessagesMax: 1 })
+
   daemon.room = 0
+
   equal([daemon.send('xyz'), daemon.send('a')], [true, false])
 })
 
 test('the queue reports room once it is half empty, in messages and in bytes', () => {
   const daemon = new Daemon({ queueMessagesMax: 4, queueBytesMax: 100 })
+
   daemon.room = 0
   for (const text of ['a', 'b', 'c', 'd']) daemon.send(text)
   const roomy = [1, 2, 3, 4].map((room) => {
@@ -116,9 +130,12 @@ test('the queue reports room once it is half empty, in messages and in bytes', (
     daemon.queue.flush()
     return daemon.queue.hasRoomFor(1)
   })
+
   equal(roomy, [false, true, true, true])
+
   daemon.send('x'.repeat(16))
   is(daemon.queue.hasRoomFor(1), true)
+
   const bytes = new Daemon({ queueMessagesMax: 100, queueBytesMax: 20 })
   bytes.room = 0
   bytes.send('x'.repeat(11))
@@ -127,10 +144,12 @@ test('the queue reports room once it is half empty, in messages and in bytes', (
 
 test('the queue reports no room for a message that it would refuse', () => {
   const daemon = new Daemon({ queueBytesMax: 20 })
+
   daemon.room = 1
   for (const text of ['a', 'b', 'c']) daemon.send(text)
   is(daemon.send('x'.repeat(30)), false)
   equal([daemon.queue.hasRoomFor(1), daemon.queue.hasRoomFor(30)], [true, false])
+
   daemon.room = 9
   daemon.queue.flush()
   is(daemon.queue.hasRoomFor(30), true)
@@ -139,10 +158,12 @@ test('the queue reports no room for a message that it would refuse', () => {
 
 test('thousands of waiting messages are sent in order', () => {
   const daemon = new Daemon({ queueMessagesMax: 5000, queueBytesMax: 1e6 })
+
   daemon.room = 0
   const texts = Array.from({ length: 5000 }, (_, i) => String(i))
   for (const text of texts) daemon.send(text)
   for (daemon.room = 7; !daemon.queue.empty; daemon.room += 7) daemon.queue.flush()
+
   equal(daemon.taken, texts)
 })
 
@@ -154,20 +175,25 @@ test('a long message is sent in as few fragments as possible', () => {
 
 test('later messages wait until the last fragment was delivered', () => {
   const daemon = new Daemon()
+
   daemon.send(long)
   daemon.send('after')
   equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [attempt, false, false])
+
   for (let i = 0; i < 4; i++) daemon.queue.handleOwnFragment({ number: 1, index: i }, false)
   equal(daemon.taken, attempt)
+
   daemon.queue.handleOwnFragment(lastFragment, true)
   equal([daemon.taken, daemon.queue.empty], [[...attempt, 'after'], true])
 })
 
 test('a long message pauses while the daemon refuses fragments', () => {
   const daemon = new Daemon()
+
   daemon.room = 2
   daemon.send(long)
   equal([daemon.taken.length, daemon.queue.needsFlush], [2, true])
+
   daemon.room = 9
   daemon.queue.flush()
   equal([daemon.taken, daemon.queue.needsFlush], [attempt, false])
@@ -175,39 +201,48 @@ test('a long message pauses while the daemon refuses fragments', () => {
 
 test('a long message counts as queued until its last fragment was delivered', () => {
   const daemon = new Daemon({ queueBytesMax: long.length })
+
   daemon.send(long)
   equal([daemon.send('a'), daemon.queue.hasRoomFor(1)], [false, false])
+
   daemon.queue.handleOwnFragment(lastFragment, true)
   equal([daemon.queue.hasRoomFor(1), daemon.send(long), daemon.send('a')], [true, true, false])
 })
 
 test('a view that interrupts a long message restarts it from the first fragment', () => {
   const daemon = new Daemon()
+
   daemon.send(long)
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
+
   equal(daemon.taken, [...attempt, ...attempt])
 })
 
 test('a view does not restart a long message if none of its fragments was delivered', () => {
   const daemon = new Daemon()
+
   daemon.send(long)
   daemon.queue.handleView()
   daemon.queue.handleView()
   equal(daemon.taken, attempt)
+
   daemon.queue.handleOwnFragment(lastFragment, true)
   is(daemon.queue.empty, true)
 })
 
 test('a view restarts a long message again only after one of its new fragments was delivered', () => {
   const daemon = new Daemon()
+
   daemon.send(long)
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
+
   // The remaining fragments of the first attempt arrive in the new view and are ignored.
   daemon.queue.handleOwnFragment({ number: 1, index: 1 }, false)
   daemon.queue.handleView()
   equal(daemon.taken, [...attempt, ...attempt])
+
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
   is(daemon.taken.length, 3 * attempt.length)
@@ -215,22 +250,26 @@ test('a view restarts a long message again only after one of its new fragments w
 
 test('a view also restarts a long message that was only partly sent', () => {
   const daemon = new Daemon()
+
   daemon.room = 2
   daemon.send(long)
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
   daemon.room = 99
   daemon.queue.flush()
+
   equal(daemon.taken, [...attempt.slice(0, 2), ...attempt])
 })
 
 test('a long message waits for the shorter ones before it', () => {
   const daemon = new Daemon()
+
   daemon.room = 0
   for (const text of ['first', long, 'last']) daemon.send(text)
   daemon.room = 99
   daemon.queue.flush()
   equal(daemon.taken, ['first', ...attempt])
+
   daemon.queue.handleOwnFragment(lastFragment, true)
   equal(daemon.taken, ['first', ...attempt, 'last'])
 })
@@ -256,8 +295,10 @@ const packing = { packBytesMax: 16, atomicBytesMax: 24 }
 
 test('small messages wait for the flush and are sent together', () => {
   const daemon = new Daemon(packing)
+
   is(daemon.send('a'), true)
   equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [[], false, true])
+
   daemon.send('b')
   daemon.queue.flush()
   equal([daemon.taken, daemon.queue.empty], [['a+b'], true])
@@ -265,22 +306,28 @@ test('small messages wait for the flush and are sent together', () => {
 
 test('a message that does not fit into a pack begins the next pack', () => {
   const daemon = new Daemon(packing)
+
   for (const text of ['aa', 'bb', 'cc', '', '', 'd']) daemon.send(text)
   daemon.queue.flush()
+
   equal(daemon.taken, ['aa+bb', 'cc+', '+d'])
 })
 
 test('a full pack is sent without a flush', () => {
   const daemon = new Daemon({ ...packing, queueMessagesMax: 100 })
+
   for (let i = 0; i < 16; i++) daemon.send('x')
+
   equal([daemon.taken.length, daemon.queue.empty], [8, true])
 })
 
 test('a pack that the daemon refused is tried again only by a flush', () => {
   const daemon = new Daemon(packing)
+
   daemon.room = 0
   for (let i = 0; i < 100; i++) daemon.send('x')
   is(daemon.attempts, 1)
+
   daemon.room = 99
   daemon.queue.flush()
   equal([daemon.taken.length, daemon.queue.empty], [50, true])
@@ -288,8 +335,10 @@ test('a pack that the daemon refused is tried again only by a flush', () => {
 
 test('a message that fills a pack by itself is sent at once, and so are the small ones that wait before it', () => {
   const daemon = new Daemon(packing)
+
   daemon.send('x'.repeat(9))
   equal(daemon.taken, ['x'.repeat(9)])
+
   daemon.send('a')
   daemon.send('y'.repeat(9))
   equal(daemon.taken, ['x'.repeat(9), 'a', 'y'.repeat(9)])
@@ -297,9 +346,11 @@ test('a message that fills a pack by itself is sent at once, and so are the smal
 
 test('a long message keeps its place between small ones', () => {
   const daemon = new Daemon({ packBytesMax: 16 })
+
   for (const text of ['a', 'b', long, 'c', 'd']) daemon.send(text)
   daemon.queue.flush()
   equal(daemon.taken, ['a+b', ...attempt])
+
   daemon.queue.handleOwnFragment(lastFragment, true)
   equal(daemon.taken, ['a+b', ...attempt, 'c+d'])
 })
@@ -392,11 +443,13 @@ class Group {
 
   run(steps: number): void {
     for (let i = 0; i < steps; i++) this.#step()
+
     for (let turns = 0; this.#members.some((member) => !member.idle); turns++) {
       ok(turns < 10_000, 'a queue never becomes empty')
       for (const member of this.#members) member.flush()
       this.#order()
     }
+
     for (const member of this.#members) this.#checkSender(member)
     this.#compareViews()
   }
@@ -459,11 +512,13 @@ class Group {
 
 test('all members of a view deliver the same messages, once and in order', () => {
   let viewsCompared = 0
+
   for (let seed = 1; seed <= 300; seed++) {
     const group = new Group(seed)
     group.run(600)
     viewsCompared += group.viewsCompared
   }
+
   ok(viewsCompared > 5000)
 })
 

@@ -15,6 +15,7 @@ import {
 
 test('an encoded group name has 132 bytes: its length, its text and zeros', () => {
   const name = encodeName('grün')
+
   is(name.length, 132)
   is(new Uint32Array(name.buffer)[0], 5)
   is(Buffer.from(name.subarray(4, 9)).toString(), 'grün')
@@ -36,14 +37,18 @@ test('a group name has 1 to 127 bytes without NUL', () => {
 
 test('decoding a group name never reads beyond the structure', () => {
   const name = encodeName('abc')
+
   new Uint32Array(name.buffer)[0] = 2 ** 31
+
   is(readName(addressOf(name)).length, 128)
 })
 
 test('a `cpg_address` is decoded as node id, process id and reason', () => {
   const words = Uint32Array.of(1, 100, 0, 2, 200, 1, 3, 300, 2, 4, 400, 3, 5, 500, 4, 6, 600, 5)
   const reasons = ['UNDEFINED', 'JOIN', 'LEAVE', 'NODEDOWN', 'NODEUP', 'PROCDOWN']
+
   const expected = reasons.map((reason, i) => ({ nodeid: i + 1, pid: (i + 1) * 100, reason }))
+
   equal(decodeAddresses(words, 6), expected)
   equal(readAddresses(addressOf(words), 6), expected)
 })
@@ -64,6 +69,7 @@ test('the address list has room for 128 members', () => {
 
 test('model number, callbacks and flags are at the offsets of `cpg_model_v1_data_t`', () => {
   const data = new DataView(encodeModelV1([0x11n, 0x22n, 0x33n], 1).buffer)
+
   is(data.byteLength, 40)
   equal([data.getUint32(0, true), data.getUint32(4, true)], [1, 0])
   equal(
@@ -75,7 +81,9 @@ test('model number, callbacks and flags are at the offsets of `cpg_model_v1_data
 
 test('a member from `cpg_iteration_next` is decoded as group, node id and process id', () => {
   const words = allocateDescription()
+
   is(words.byteLength, 140)
+
   new Uint8Array(words.buffer).set(encodeName('demo'))
   words[33] = 7
   words[34] = 4711

@@ -25,14 +25,17 @@ rootTest(
     const name = `'\\0quorate-vote/${group}/1'.padEnd(108)`
     const program = `require('net').createServer().listen(${name}, () => console.log('listens'))`
     const child = spawn(process.execPath, ['-e', program], { uid: nobody, gid: nobody, cwd: '/' })
+
     await once(child.stdout, 'data')
     const waiting = () => unreachable('take() must not wait for this lock.')
     const error = await lock.take({ group, nodeid: 1 }, { waiting }).catch((thrown: unknown) => thrown)
     child.kill('SIGKILL')
     await once(child, 'exit')
+
     instance(error, QuorateError)
     is((error as QuorateError).code, 'BadOption')
     match((error as QuorateError).message, `process ${child.pid}, of user ${nobody}`)
+
     await (await lock.take({ group, nodeid: 1 }, { waiting })).release()
   },
 )

@@ -24,9 +24,11 @@ for (const [name, ask] of Object.entries(questions)) {
       const { time, lease } = manualLease()
       const { signal } = derive(lease)
       let events = 0
+
       signal.addEventListener('abort', () => events++)
       time.leftMs = 1_001
       equal([signal.aborted, signal.reason, signal.throwIfAborted()], [false, undefined, undefined])
+
       time.leftMs = 1_000
       ask(signal)
       is(events, 1)
@@ -36,31 +38,41 @@ for (const [name, ask] of Object.entries(questions)) {
 
 test('the signal fires by itself, at the end of the last renewal', async () => {
   const lease = new RenewableLease(fromNow(600_020), { graceMs: 600_000, reason })
+
   lease.extend(fromNow(600_060))
   const fired = once(lease.signal, 'abort')
+
   // On a slow host, the lease may have ended already.
   if (!lease.signal.aborted) await fired
+
   ok(performance.now() >= lease.expiresAtMs - 600_000)
 })
 
 test('a late confirmation neither shortens a lease nor revives one that has ended', () => {
   const lease = new RenewableLease(fromNow(600_000), { graceMs: 0, reason })
+
   lease.extend(fromNow(-1))
   is(lease.signal.aborted, false)
+
   const lapsed = new RenewableLease(fromNow(-1), { graceMs: 0, reason })
   lapsed.extend(fromNow(600_000))
   equal([lapsed.signal.aborted, lapsed.expiresAtNs()], [true, 0n])
+
   lease.end()
 })
 
 test('a lease expires with the first of those around it, and ends none of them', () => {
-  const [early, late] = [manualLease(), manualLease()]
+  const early = manualLease()
+  const late = manualLease()
+
   early.time.leftMs = 300_000
   const lease = new Lease({ within: [late.lease, early.lease], stopMsMax: 5_000 })
   const leftMs = (): number => Number(lease.expiresAtNs() - process.hrtime.bigint()) / 1e6
   ok(leftMs() > 5_000 && leftMs() <= 300_000)
+
   lease.end()
   ok(leftMs() <= 5_000)
+
   for (const { lease: outer } of [early, late]) {
     equal([outer.signal.aborted, getEventListeners(outer.signal, 'abort')], [false, []])
     outer.end()
@@ -70,15 +82,19 @@ test('a lease expires with the first of those around it, and ends none of them',
 test('a lease ends with its signal, and then no longer listens to it', () => {
   const stop = new AbortController()
   const lease = new Lease({ signal: stop.signal })
+
   stop.abort('why')
+
   equal([lease.signal.reason, getEventListeners(stop.signal, 'abort')], ['why', []])
 })
 
 test('a lease that was disposed of does not fire', () => {
   const { time, lease } = manualLease()
+
   lease[Symbol.dispose]()
   time.leftMs = 0
   lease.end()
+
   is(lease.signal.aborted, false)
 })
 

@@ -41,6 +41,7 @@ async function writeSome(path: string): Promise<void> {
   for (const place of [0, 1, 2]) {
     await written(first, { chunk: { offset: place * 900, bytes: new Uint8Array(900).fill(place) } })
   }
+
   await written(first, { snapshot: { index: 3, chain: (log[2] as (typeof log)[0]).chain } })
   await first.close()
   const second = await openStorage({ path })
@@ -66,13 +67,16 @@ function flip(file: string, at: number): void {
 /** Returns whether reading the storage reports damage. If it does not, the content must be unchanged. */
 async function isReported(path: string, whole: unknown, what: string): Promise<boolean> {
   const content = await contentOf(path).catch((error: unknown) => error)
+
   if (!(content instanceof Error)) {
     assert.equal(content, whole, what)
     return false
   }
+
   assert.instance(content, QuorateError, `${what}: ${content.stack}`)
   assert.is((content as QuorateError).code, 'Malformed', content.message)
   assert.match(content.message, path)
+
   return true
 }
 
@@ -80,23 +84,29 @@ test.before.each(async (context) => {
   context.folder = testFolder()
   await writeSome(context.folder.path)
 })
+
 test.after.each(({ folder }) => folder.remove())
 
 test('a flipped bit in any sector in use is reported as damage', async ({ folder: { path } }) => {
   const whole = await contentOf(path)
   const zeros = Buffer.alloc(sectorBytes)
+
   for (const name of readdirSync(join(path, 'storage')).filter((each) => each !== 'format.json')) {
     const file = join(path, 'storage', name)
     const bytes = readFileSync(file)
+
     for (let sector = 0; sector < bytes.length; sector += sectorBytes) {
       if (zeros.equals(bytes.subarray(sector, sector + sectorBytes))) continue
       const at = Math.min(bytes.length - 1, sector + (((sector / sectorBytes) * 37) % sectorBytes))
       flip(file, at)
+
       const what = `byte ${at} of ${name}`
       assert.ok(await isReported(path, whole, what), `the damage at ${what} is not reported`)
+
       flip(file, at)
     }
   }
+
   assert.equal(await contentOf(path), whole)
 })
 
@@ -120,21 +130,26 @@ test('zeros in the place of a confirmed batch are reported as damage if other ba
 }) => {
   const name = join(path, 'storage/0000000004.log')
   const file = openSync(name, 'r+')
+
   writeSync(file, Buffer.alloc(sectorBytes), 0, sectorBytes, 10 * sectorBytes)
   closeSync(file)
+
   assert.ok(await isReported(path, null, 'zeros'))
 })
 
 test('a missing or truncated file is reported as damage', async ({ folder }) => {
   const whole = await contentOf(folder.path)
   const names = readdirSync(join(folder.path, 'storage')).filter((name) => name !== 'format.json')
+
   // Leave out the last segment, which was prepared but not used.
   for (const name of names.filter((each) => each !== '0000000005.log')) {
     for (const change of ['missing', 'cut']) {
       const path = folder.copy(`${name}-${change}`)
       const file = join(path, 'storage', name)
+
       if (change === 'missing') rmSync(file)
       else truncateSync(file, 100)
+
       const what = `${name}, ${change}`
       assert.ok(await isReported(path, whole, what), `the damage is not reported: ${what}`)
     }

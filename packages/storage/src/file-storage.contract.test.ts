@@ -25,6 +25,7 @@ async function disk(): Promise<ContractDisk> {
     opened = await openStorage({ path })
     return opened
   }
+
   return {
     open,
     crash: closeOpened,

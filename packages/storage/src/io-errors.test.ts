@@ -65,6 +65,7 @@ for (const call of calls) {
     for (const count of [0, 1, 4]) {
       const storage = await openStorage({ path })
       const before = (await storage.load())?.record.commit ?? 0
+
       left.set(call, count)
       let done = before
       let failure: unknown
@@ -74,10 +75,13 @@ for (const call of calls) {
         if (failure !== undefined) break
         if (write.record) done += 1
       }
+
       assert.match(String(failure), /input\/output error \(EIO\)/)
+
       left.clear()
       const later = await written(storage, { record: record(1) }).catch((error: unknown) => error)
       assert.is(later, failure)
+
       await storage.close()
       const commit = (await contentOf(path))?.record.commit ?? 0
       // The write that failed may have reached the disk.
@@ -107,6 +111,7 @@ test('a segment counts only once towards diskBytesMax if it is prepared again af
 }) => {
   // Only three full segments fit, because a new storage already has some bytes.
   const storage = await openStorage({ path, diskBytesMax: 4 * segmentBytes })
+
   // The next segment can be created, but its folder cannot be opened to sync the new name.
   left.set('open', 1)
   await written(storage, { owner, record: record(1) })
@@ -115,11 +120,13 @@ test('a segment counts only once towards diskBytesMax if it is prepared again af
   left.clear()
   let { chain } = entry(0 as never, 0)
   await written(storage, { begin: { index: 1, chain } })
+
   for (let number = 1; number <= 10; number++) {
     const next = entry(chain, number, segmentBytes / 5)
     await written(storage, { append: [next] })
     chain = next.chain
   }
+
   await storage.close()
 })
 
@@ -127,10 +134,12 @@ test('the lock is released even if its socket cannot be deleted, as on a file sy
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
+
   await written(storage, { owner, record: record(1) })
   left.set('unlink', 0)
   await storage.close()
   left.clear()
+
   assert.is((await contentOf(path))?.record.commit, 1)
 })
 
@@ -143,12 +152,15 @@ test('the lock is released if opening the storage fails', async ({ folder: { pat
     }
     return readdirSync(...all)
   }
+
   Object.assign(fs, { readdirSync: failing })
   syncBuiltinESMExports()
   const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
   Object.assign(fs, { readdirSync })
   syncBuiltinESMExports()
+
   assert.match(String(error), /EMFILE/)
+
   await (await openStorage({ path })).close()
 })
 

@@ -33,6 +33,7 @@ async function writeUntilKilled(
   })
   let printed = ''
   const output = child.stdout as NonNullable<ChildProcess['stdout']>
+
   output.setEncoding('utf8').on('data', (text: string) => {
     printed += text
   })
@@ -41,7 +42,9 @@ async function writeUntilKilled(
   await sleep(ms)
   child.kill('SIGKILL')
   const [, signal] = await closed
+
   assert.is(signal, 'SIGKILL')
+
   return Number(/(\d+)\n[^\n]*$/.exec(printed)?.[1] ?? 0)
 }
 
@@ -51,12 +54,15 @@ async function checked(path: string, twin: Twin): Promise<number> {
   try {
     const stored = await storage.load()
     const count = stored?.record.commit ?? 0
+
     const found = await allOf(storage)
+
     // `assert.equal` would print the whole log.
     assert.ok(
       isDeepStrictEqual(found, await twin.after(count)),
       `the contents differ from those after write ${count}`,
     )
+
     return count
   } finally {
     await storage.close()
@@ -65,17 +71,22 @@ async function checked(path: string, twin: Twin): Promise<number> {
 
 for (let first = 0; first < kills; first += killsPerDirectory) {
   const seed = 1000 + first
+
   test(`confirmed writes survive ${Math.min(killsPerDirectory, kills - first)} kills, with seed ${seed}`, async () => {
     const folder = testFolder()
     const twin = new Twin(seed)
+
     try {
       let before = 0
       const end = Math.min(first + killsPerDirectory, kills)
+
       // Continues until the storage has more than 50 writes. On a slow host, this takes more kills.
       for (let kill = first; kill < end || before <= 50; kill++) {
         const ms = 20 + ((kill * 37) % 150)
         const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
+
         const count = await checked(folder.path, twin)
+
         // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no
         // `StorageRecord`.
         assert.ok(
@@ -83,6 +94,7 @@ for (let first = 0; first < kills; first += killsPerDirectory) {
           `${confirmed} writes were confirmed, but only ${count} are on disk`,
         )
         assert.ok(count >= before)
+
         before = count
       }
     } finally {

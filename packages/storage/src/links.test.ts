@@ -50,8 +50,10 @@ const outcome = (opening: Promise<{ close(): Promise<void> }>): Promise<string> 
 for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'storage/receiving']) {
   test(`a storage with the link ${name} is neither opened nor read`, async ({ folder: { path } }) => {
     const elsewhere = await prepare(path)
+
     rmSync(join(path, name), { recursive: true, force: true })
     symlinkSync(elsewhere, join(path, name))
+
     const rejection = new RegExp(`^BadOption: .* holds the symbolic link '${name}'`)
     match(await outcome(readStorage(path)), rejection)
     match(await outcome(openStorage({ path })), rejection)
@@ -62,6 +64,7 @@ for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'stora
 test('the directory itself may be a link', async ({ folder: { path } }) => {
   await prepare(path)
   symlinkSync(path, `${path}.link`)
+
   is(await outcome(readStorage(`${path}.link`)), 'opened')
   is(await outcome(openStorage({ path: `${path}.link` })), 'opened')
 })
@@ -70,11 +73,13 @@ test('a link that replaces the folder of the lock after the check is not followe
   folder: { path },
 }) => {
   const elsewhere = await prepare(path)
+
   mock.method(fs, 'mkdirSync', (lock: string) => {
     renameSync(lock, `${path}.lock`)
     symlinkSync(elsewhere, lock)
   })
   syncBuiltinESMExports()
+
   match(await outcome(readStorage(path)), /^StorageFailed/)
   equal(readdirSync(elsewhere), ['1.2'])
 })
@@ -82,11 +87,13 @@ test('a link that replaces the folder of the lock after the check is not followe
 test('a link that replaces the socket of the lock makes no file writable', async ({ folder: { path } }) => {
   const file = join(await prepare(path), '1.2')
   const { listen } = Server.prototype
+
   mock.method(Server.prototype, 'listen', function (this: Server, options: { path: string }, done: never) {
     listen.call(this, options, done)
     renameSync(options.path, `${options.path}.moved`)
     symlinkSync(file, options.path)
   })
+
   match(await outcome(readStorage(path)), /^StorageFailed/)
   is(statSync(file).mode & 0o777, 0o600)
 })
@@ -102,6 +109,7 @@ asRoot('root restores nothing below a folder of another user', async ({ folder: 
     const error = await restore({} as Stored, target, {}).catch((error: Error) => error)
     match(`${error}`, `${path} belongs to user 65534`)
   }
+
   equal(readdirSync(path), [])
 })
 

@@ -45,6 +45,7 @@ async function writeSome(path: string): Promise<void> {
 /** Returns a digest of names, modes and contents, except for the lock. */
 function digest(path: string): string {
   const hash = createHash('sha256')
+
   for (const file of readdirSync(path, { recursive: true, encoding: 'utf8' }).sort()) {
     const whole = join(path, file)
     if (file.startsWith('lock')) continue
@@ -52,12 +53,15 @@ function digest(path: string): string {
     hash.update(`${relative(path, whole)} ${mode} ${statSync(whole).isFile() ? size : ''}\n`)
     if (statSync(whole).isFile()) hash.update(readFileSync(whole))
   }
+
   return hash.digest('hex')
 }
 
 async function failure(options: StorageOptions, code: QuorateErrorCode, ...words: RegExp[]): Promise<void> {
   const storage = openStorage(options)
+
   const error = await storage.catch((thrown: unknown) => thrown)
+
   assert.instance(error, QuorateError, 'openStorage must refuse these options.')
   assert.is((error as QuorateError).code, code)
   for (const each of words) assert.match((error as QuorateError).message, each)
@@ -94,18 +98,22 @@ test('only the owner can read a new directory', async ({ folder: { path } }) => 
 test('a new directory and all new directories above it are synced', async ({ folder: { path } }) => {
   const synced: unknown[] = []
   const { open } = fsPromises
+
   fsPromises.open = async (...all) => {
     const file = await open(...all)
     const sync = file.sync.bind(file)
     return Object.assign(file, { sync: () => sync().then(() => synced.push(all[0])) })
   }
+
   syncBuiltinESMExports()
+
   try {
     await writeSome(join(path, 'a/b'))
   } finally {
     fsPromises.open = open
     syncBuiltinESMExports()
   }
+
   for (const folder of [dirname(path), path, join(path, 'a'), join(path, 'a/b'), join(path, 'a/b/storage')]) {
     assert.ok(synced.includes(folder), folder)
   }
@@ -114,6 +122,7 @@ test('a new directory and all new directories above it are synced', async ({ fol
 test('an empty directory is used', async ({ folder: { path } }) => {
   mkdirSync(path)
   await writeSome(path)
+
   assert.ok(await contentOf(path))
 })
 
@@ -129,6 +138,7 @@ test('a storage whose creation was interrupted is created again', async ({ folde
     cpSync(join(path, 'storage'), join(path, 'storage.unfinished'), { recursive: true })
     rmSync(join(path, 'storage'), { recursive: true })
     rmSync(join(path, 'storage.unfinished', missing))
+
     assert.is(await contentOf(path), null)
   }
 })
@@ -136,18 +146,21 @@ test('a storage whose creation was interrupted is created again', async ({ folde
 test('the path of a file is refused, and the file is kept', async ({ folder: { path } }) => {
   writeFileSync(path, 'mine')
   await failure({ path }, 'BadOption', new RegExp(`${path} is not a directory`))
+
   assert.is(readFileSync(path, 'utf8'), 'mine')
 })
 
 test('a directory with other files is refused and not changed', async ({ folder: { path } }) => {
   mkdirSync(path)
   writeFileSync(join(path, 'data.db'), 'of another program')
+
   await refused(
     path,
     'BadOption',
     /holds 'data.db', which is not part of a data directory/,
     /give a directory that is empty/,
   )
+
   assert.equal(readdirSync(path), ['data.db'])
 })
 
@@ -159,6 +172,7 @@ test('a new directory may have lost+found, and an unknown file beside data cause
   writeFileSync(join(path, 'notes'), '')
   const warned = once(process, 'warning')
   await (await openStorage({ path })).close()
+
   assert.match((await warned)[0].message, "holds 'notes'")
 })
 
@@ -204,10 +218,12 @@ test('a second opening in the same process fails, and the first storage keeps wo
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
+
   await written(storage, { owner, record: record(1) })
   await failure({ path }, 'BadOption', /is open in this process already/, /its own directory/)
   await written(storage, { record: record(2) })
   await storage.close()
+
   assert.is(((await contentOf(path)) as { record: { commit: number } }).record.commit, 2)
 })
 
@@ -229,6 +245,7 @@ test('only one of several simultaneous openings succeeds', async ({ folder: { pa
   const outcomes = await Promise.allSettled(Array.from({ length: 5 }, () => openStorage({ path })))
   const opened = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
   assert.is(opened.length, 1)
+
   await opened[0]?.close()
   assert.equal(readdirSync(join(path, 'lock')), [])
 })
@@ -261,12 +278,14 @@ containerTest(
   async ({ folder: { path } }) => {
     const inContainer = [...unshare, ...process.execArgv, holder, path]
     const first = spawn('unshare', inContainer, { stdio: ['ignore', 'pipe', 'inherit'] })
+
     // `close` also waits for the child of `unshare`, which writes to the same output.
     const closed = once(first, 'close')
     await once(first.stdout, 'data')
     const { stderr } = spawnSync('unshare', inContainer, { encoding: 'utf8' })
     first.kill('SIGKILL')
     await closed
+
     assert.match(
       stderr,
       /is open in this process already, or in a process with the same number in another container/,
@@ -289,6 +308,7 @@ function openAsNobody(path: string): string {
 rootTest('files of another user are not reported as damage', async ({ folder: { path } }) => {
   await writeSome(path)
   const own = ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })]
+
   for (const [name, words] of [
     ['storage/format.json', /^BadOption: .*may not read.*change the owner/],
     ['storage/0000000002.log', /^StorageFailed: .*EACCES/],
@@ -304,6 +324,7 @@ rootTest('a directory that this user may not write is refused', ({ folder: { pat
   mkdirSync(path)
   chownSync(path, 65_534, 65_534)
   chmodSync(path, 0o500)
+
   assert.match(openAsNobody(path), /^BadOption: .*cannot be read and written by user 65534 \(EACCES/)
 })
 

@@ -104,6 +104,7 @@ export function afterPowerLoss(
     else if (event.kind === 'truncate') files.set(event.file, resized(files.get(event.file), event.length))
     else applyNameChange(event, files, names)
   }
+
   return { files, names }
 }
 
@@ -146,6 +147,7 @@ function written(
     bytes.copy(content, at)
     return content
   }
+
   for (let from = at; from < at + bytes.length; ) {
     const to = Math.min(at + bytes.length, from - (from % sectorBytes) + sectorBytes)
     if (isOnDisk(Math.floor(from / sectorBytes))) {
@@ -154,6 +156,7 @@ function written(
     }
     from = to
   }
+
   return content
 }
 
@@ -176,6 +179,7 @@ export async function recordDisk(
   const recorder = new Recorder(folder, content, past)
   const original = { ...fsPromises }
   const { rmSync: rmNow, truncateSync } = fs
+
   Object.assign(fsPromises, {
     open: async (path: string, flags: string | number, mode?: number) =>
       recorder.opened(path, flags, () => original.open(path, flags, mode)),
@@ -188,6 +192,7 @@ export async function recordDisk(
       return original.rm(path, options)
     },
   })
+
   Object.assign(fs, {
     rmSync: (path: string, options?: object) => {
       recorder.remove(path)
@@ -198,7 +203,9 @@ export async function recordDisk(
       truncateSync(path, length)
     },
   })
+
   syncBuiltinESMExports()
+
   try {
     await run((number) => recorder.events.push({ kind: 'report', number }))
     return recorder.events
@@ -229,6 +236,7 @@ class Recorder {
     if (flags === 'w') this.#create(name)
     const file = this.#files.get(name) as number
     const syncsWrites = typeof flags === 'number' && (flags & constants.O_DSYNC) === constants.O_DSYNC
+
     return this.#watch(
       await open(),
       (event) => 'file' in event && event.kind !== 'name' && event.file === file,
@@ -238,7 +246,8 @@ class Recorder {
   }
 
   rename(from: string, to: string): void {
-    const [oldName, name] = [this.#nameOf(from), this.#nameOf(to)]
+    const oldName = this.#nameOf(from)
+    const name = this.#nameOf(to)
     if (oldName === undefined || name === undefined) return
     const file = this.#files.get(oldName) as number
     this.#files.delete(oldName)
@@ -270,6 +279,7 @@ class Recorder {
       this.events.push({ kind: 'truncate', file, length: 0 })
       return
     }
+
     this.#files.set(name, this.#count)
     this.events.push({ kind: 'name', name, file: this.#count, from: null })
     this.#count += 1
@@ -290,7 +300,9 @@ class Recorder {
       await call()
       this.events.push({ kind: 'synced', changes })
     }
+
     const writeFile = handle.writeFile.bind(handle)
+
     return Object.assign(handle, {
       writeFile: (bytes: Buffer) => {
         this.events.push({ kind: 'write', file, at: 0, bytes })
@@ -305,6 +317,7 @@ class Recorder {
           at,
           bytes: Buffer.from(bytes.subarray(offset, offset + length)),
         } as const
+
         this.events.push(event)
         const result = await write(bytes, offset, length, at)
         if (syncsWrites) this.events.push({ kind: 'synced', changes: [event] })

@@ -56,6 +56,7 @@ async function runLife(
       report(number)
     }
   }
+
   await Promise.all(Array.from({ length: inFlight }, writeNext))
   await storage.close()
 }
@@ -69,11 +70,14 @@ const afterWrite = (events: readonly DiskEvent[], place: number): number =>
  */
 async function reopened(path: string, expected: readonly unknown[], what: string): Promise<number> {
   const storage = await openStorage({ path })
+
   const commit = (await storage.load())?.record.commit ?? 0
+
   assert.ok(
     isDeepStrictEqual(await allOf(storage), expected[commit]),
     `${what}: the contents differ from those after write ${commit}`,
   )
+
   if (commit > 0) await written(storage, { record: record(commit) })
   await storage.close()
   return commit
@@ -87,11 +91,13 @@ unlessSample(test)(
     const log = entries(4)
     const snapshot = { index: 2, chain: (log[1] as Entry).chain }
     const chunk = { offset: 0, bytes: new Uint8Array(100) }
+
     try {
       const first = await openStorage({ path })
       for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }]) {
         await written(first, write)
       }
+
       await first.close()
       const before = readDisk(folder)
       const all = await recordDisk(folder, before, [], async (report) => {
@@ -101,15 +107,19 @@ unlessSample(test)(
         await written(storage, { snapshot, record: record(2), forget: 4 })
         await storage.close()
       })
+
       // The process is killed while it writes the last batch, which is therefore in the page cache only.
       const reported = all.findIndex(({ kind }) => kind === 'report')
       const past = all.slice(0, afterWrite(all, reported))
       const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
+
       for (let length = past.length; length <= events.length; length++) {
         for (const rule of survivalRules.slice(0, 4)) {
           writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
           const storage = await openStorage({ path })
+
           assert.ok((await storage.load())?.snapshot)
+
           await storage.close()
         }
       }
@@ -125,14 +135,17 @@ test('the simulated disk does not confuse an empty file with a file that is crea
     await using file = await open(join(folder, name), 'w')
     if (text !== '') await file.writeFile(Buffer.from(text))
   }
+
   try {
     const before = { files: new Map([[0, Buffer.from('old')]]), names: new Map([['old', 0]]) }
     const past = await recordDisk(folder, before, [], create('empty', ''))
     const events = await recordDisk(folder, before, past, create('new', 'text'))
+
     writeDisk(
       folder,
       afterPowerLoss(before, events, () => true),
     )
+
     assert.is(readFileSync(join(folder, 'empty'), 'utf8'), '')
     assert.is(readFileSync(join(folder, 'new'), 'utf8'), 'text')
   } finally {
@@ -148,15 +161,18 @@ function drawLossMoment(random: (limit: number) => number, pastCount: number, ev
 
 for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) {
   const seed = 500 + first
+
   test(`confirmed writes survive power losses, with seed ${seed}`, async () => {
     const path = mkdtempSync(join(temporary, 'quorate-storage-loss-'))
     const folder = join(path, 'storage')
     const random = randomOf(seed)
     const twin = new Twin(seed)
+
     /** Contents before the first write, and after each write. */
     const expected: unknown[] = []
     try {
       await (await openStorage({ path })).close()
+
       /**
        * Contents after the last power loss, and the events since that loss. Some may be in the page cache
        * only.
@@ -164,12 +180,15 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
       let [before, past]: [DiskContent, readonly DiskEvent[]] = [readDisk(folder), []]
       for (let [life, earlierWrites] = [0, 0]; life < livesPerDirectory; life++) {
         const inFlight = 1 + random(20)
+
         const events = await recordDisk(folder, before, past, (report) =>
           runLife(path, seed, inFlight, report),
         )
+
         while (expected.length <= earlierWrites + writesPerLife) {
           expected.push(await twin.after(expected.length))
         }
+
         for (let loss = 1; loss <= lossesPerLife; loss++) {
           // Every second life ends with a kill of the process instead of a power loss.
           const isKill = loss === lossesPerLife && life % 2 === 1
@@ -180,14 +199,17 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
             until,
             isKill ? () => true : (survivalRules[random(survivalRules.length)] as SurvivalRule),
           )
+
           writeDisk(folder, lost)
           const what = `life ${life}, loss ${loss}, at event ${until.length}`
           const commit = await reopened(path, expected, what)
+
           const done = lastWithRecord(seed, lastReport(until))
           assert.ok(
             commit >= done,
             `${what}: write ${done} was confirmed, but only ${commit} writes are on disk`,
           )
+
           if (loss === lossesPerLife) {
             ;[before, past, earlierWrites] = isKill ? [before, until, commit] : [lost, [], commit]
           }

@@ -57,6 +57,7 @@ function imageOf(path: string): unknown {
 
 async function refused(path: string, code: QuorateErrorCode, ...words: RegExp[]): Promise<void> {
   const error = await readStorage(path).catch((thrown: unknown) => thrown)
+
   assert.instance(error, QuorateError, 'readStorage must refuse this path.')
   assert.is((error as QuorateError).code, code)
   for (const each of words) assert.match((error as QuorateError).message, each)
@@ -71,6 +72,7 @@ test('a reader returns what the storage contains, with its archives, and changes
   const read = await comparable(await reader.load())
   const [archive, another] = await comparableAll(await reader.archives())
   assert.ok(reader.diskBytes > 2 ** 22)
+
   await reader.close()
   assert.equal(imageOf(path), before)
   assert.equal(read, await contentOf(path))
@@ -79,10 +81,13 @@ test('a reader returns what the storage contains, with its archives, and changes
 
 test('reading does not create a storage', async ({ folder: { path } }) => {
   await refused(path, 'BadOption', /does not exist; give the directory/)
+
   assert.not(existsSync(path))
+
   mkdirSync(path)
   await refused(path, 'BadOption', /holds no storage/)
   assert.equal(readdirSync(path), [])
+
   writeFileSync(join(path, 'file'), '')
   await refused(join(path, 'file'), 'BadOption', /is not a directory/)
 })
@@ -106,12 +111,14 @@ test('the error names the replica that uses the storage, and says what to do', a
 }) => {
   const child = await holdDirectory(path)
   const exit = once(child, 'exit')
+
   try {
     await refused(path, 'BadOption', new RegExp(`is in use by process ${child.pid}; stop that replica`))
   } finally {
     child.kill('SIGKILL')
     await exit
   }
+
   await (await readStorage(path)).close()
 })
 
@@ -119,7 +126,9 @@ test('a replica cannot open a storage that is being read', async ({ folder: { pa
   await writeAndArchive(path)
   const reader = await readStorage(path)
   const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
+
   assert.match(String(error), /is open in this process already/)
+
   await reader.close()
   await (await openStorage({ path })).close()
 })
@@ -130,6 +139,7 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
   await reader.close()
   const file = openSync(path, 'r')
   await reader.close()
+
   // `file` reuses a descriptor number of the reader. `closeSync` throws if the second `close` has closed this
   // number.
   closeSync(file)
@@ -139,6 +149,7 @@ const program = fileURLToPath(new URL('read-only-disk.test-support.ts', import.m
 
 test('a storage on a read-only file system can be read', async ({ folder }) => {
   if (spawnSync('unshare', ['--mount', 'true']).status !== 0) return
+
   const words = ['--mount', process.execPath, ...process.execArgv, program, join(folder.path, '..')]
   const { before, after } = JSON.parse(execFileSync('unshare', words, { encoding: 'utf8' }))
   assert.is(before, after)

@@ -25,6 +25,7 @@ function remove(path: string): void {
 async function refused(storage: Storage): Promise<void> {
   for (const write of [{ record: record(2) }, { chunk: { offset: 0, bytes: new Uint8Array(3) } }, {}]) {
     const error = await written(storage, write).catch((thrown: unknown) => thrown)
+
     assert.instance(error, QuorateError)
     assert.is((error as QuorateError).code, 'StorageFailed')
     assert.match((error as QuorateError).message, /deleted, moved or replaced/)
@@ -70,16 +71,19 @@ for (const [what, replace] of [
 
 test('a directory that was moved and moved back has all confirmed writes', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
+
   await written(storage, { owner, record: record(1), append: entries(2) })
   renameSync(path, `${path}-moved`)
   await refused(storage)
   await storage.close()
   renameSync(`${path}-moved`, path)
+
   assert.is((await contentOf(path))?.entries.length, 2)
 })
 
 test('another replica may use a new directory at the same path', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
+
   await written(storage, { owner, record: record(1) })
   remove(path)
   const other = await openStorage({ path })
@@ -88,6 +92,7 @@ test('another replica may use a new directory at the same path', async ({ folder
   await storage.close()
   await written(other, { record: record(6) })
   await other.close()
+
   assert.is((await contentOf(path))?.record.commit, 6)
 })
 
@@ -95,6 +100,7 @@ test('an open storage does not overwrite another storage that was moved to its p
   folder: { path },
 }) => {
   const other = `${path}-other`
+
   // Each opening begins a new segment. Without a check, the open storage's next segment would overwrite one
   // of these.
   for (const each of entries(4)) {
@@ -102,11 +108,13 @@ test('an open storage does not overwrite another storage that was moved to its p
     await written(storage, { owner, record: record(7), append: [each] })
     await storage.close()
   }
+
   const storage = await openStorage({ path })
   renameSync(path, `${path}-moved`)
   renameSync(other, path)
   await refused(storage)
   await storage.close()
+
   assert.is((await contentOf(path))?.entries.length, 4)
 })
 

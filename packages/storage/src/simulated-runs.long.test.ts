@@ -62,14 +62,17 @@ async function runLife(
   report: (done: number) => void,
 ): Promise<void> {
   const storage = await openStorage({ path })
-  let [from, count] = [0, 0]
+  let from = 0
+  let count = 0
   report(count)
+
   for (const to of new Set([...done, kept, writes.length])) {
     await Promise.all(
       writes.slice(from, to).map((write) => written(storage, write).then(() => report(++count))),
     )
     from = to
   }
+
   await storage.close()
 }
 
@@ -80,16 +83,21 @@ async function expectedIn(lives: readonly DiskLife[], place: number): Promise<un
   let expected: unknown[] = []
   for (const { writes, kept } of lives.slice(first, place + 1)) {
     const storage = disk.open()
+
     const content = async (): Promise<unknown> =>
       allOf({ load: () => storage.load(), archives: async () => disk.archives })
+
     expected = [await content()]
+
     const isLast = lives[place]?.writes === writes
     for (const write of isLast ? writes : writes.slice(0, kept)) {
       await written(storage, write)
       if (isLast) expected.push(await content())
     }
+
     await storage.close()
   }
+
   return expected
 }
 
@@ -102,8 +110,10 @@ async function check(
 ): Promise<void> {
   const storage = await openStorage({ path })
   const found = await allOf(storage)
+
   const count = expected.findIndex((each, place) => place >= done && isDeepStrictEqual(each, found))
   assert.ok(count !== -1, `the contents match no state after ${done} or more writes`)
+
   const following = withoutLostChunks(life.writes.slice(count))
   await Promise.all(following.map((write) => written(storage, write)))
   await storage.close()
@@ -128,6 +138,7 @@ async function losePower(
   const path = mkdtempSync(join(temporary, 'quorate-simulated-loss-'))
   const folder = join(path, 'storage')
   const anyRule = (): SurvivalRule => survivalRules[random(survivalRules.length)] as SurvivalRule
+
   try {
     await (await openStorage({ path })).close()
     const empty = readDisk(folder)
@@ -135,11 +146,13 @@ async function losePower(
     for (const [place, life] of lives.entries()) {
       const events = await recordDisk(folder, before, [], (report) => runLife(path, life, report))
       const expected = await expectedIn(lives, place)
+
       for (let loss = 0; loss < count; loss++) {
         const until = events.slice(0, random(events.length + 1))
         writeDisk(folder, afterPowerLoss(before, until, anyRule()))
         await check(path, expected, lastReport(until), life)
       }
+
       // As in the simulation, the next process finds the first `kept` writes, unless the disk was lost.
       const end = events.findIndex((event) => event.kind === 'report' && event.number === life.kept) + 1
       before = life.isLost ? empty : afterPowerLoss(before, events.slice(0, end), anyRule())
@@ -151,6 +164,7 @@ async function losePower(
 
 for (let number = 0; number < losses / lossesPerTest; number++) {
   const seeds = seedsOf(number)
+
   test(`confirmed writes of seeds ${seeds.join(', ')} survive power losses, and the storage accepts more`, async () => {
     const disks = seeds.flatMap(disksOf)
     const lives = disks.reduce((sum, each) => sum + each.length, 0)
@@ -161,7 +175,9 @@ for (let number = 0; number < losses / lossesPerTest; number++) {
 
 test('the writes of the first seeds use every field of StorageWrite', () => {
   const writes = seedsOf(0).flatMap(writesOf)
+
   const kinds = ['append', 'archive', 'begin', 'chunk', 'forget', 'owner', 'record', 'snapshot', 'truncate']
+
   assert.equal([...new Set(writes.flatMap((write) => Object.keys(write)))].sort(), kinds)
 })
 

@@ -37,8 +37,9 @@ const run = (program: string, ...args: string[]): void => {
 
 const at = join(folder, 'small')
 mkdirSync(at)
-if (kind === 'tmpfs') run('mount', '-t', 'tmpfs', '-o', 'size=24m', 'none', at)
-else {
+if (kind === 'tmpfs') {
+  run('mount', '-t', 'tmpfs', '-o', 'size=24m', 'none', at)
+} else {
   const image = join(folder, 'image')
   writeFileSync(image, Buffer.alloc(24 * 2 ** 20))
   run('mkfs.ext4', '-q', '-F', '-m', '0', image)
@@ -79,17 +80,21 @@ async function fill(storage: Storage): Promise<Pick<FillResult, 'done' | 'errors
   let last: Entry | undefined
   let done = 0
   while (errors.length === 0) {
-    const [append, commit] = [entry(last?.chain ?? emptyChain, done), done + 1]
+    const append = entry(last?.chain ?? emptyChain, done)
+    const commit = done + 1
     const chunk = { offset: done * 100_000, bytes: new Uint8Array(100_000).fill(done) }
+
     // Three writes at a time, to check that each of them gets the error.
     const writes = [{ chunk }, { record: record(commit), append: [append] }, {}]
     const outcomes = await Promise.allSettled(writes.map((write) => written(storage, write)))
     for (const outcome of outcomes) {
       if (outcome.status === 'rejected') errors.push((outcome.reason as Error).message)
     }
+
     if (errors.length === 0) done = commit
     last = append
   }
+
   for (const _ of [1, 2]) await written(storage, {}).catch((error: Error) => errors.push(error.message))
   return { done, errors }
 }

@@ -32,6 +32,7 @@ function onSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
     folder,
     kind,
   ]
+
   try {
     const { stdout, stderr, status, signal } = spawnSync('unshare', command, { encoding: 'utf8' })
     assert.is(status, 0, `The test program ended with ${signal ?? status}: ${stderr}`)
@@ -43,6 +44,7 @@ function onSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
 
 for (const kind of ['tmpfs', 'ext4'] as const) {
   const name = `writes to a full ${kind} fail, and confirmed writes are kept`
+
   if (!canMount(kind)) {
     console.log(
       `"${name}" is skipped. It needs namespaces, and for ext4 also root, mkfs.ext4 and loop devices.`,
@@ -50,8 +52,10 @@ for (const kind of ['tmpfs', 'ext4'] as const) {
     test.skip(name)
     continue
   }
+
   test(name, () => {
     const { done, errors, commit, entries: count, isWritten, noRoom, readOnly } = onSmallDisk(kind)
+
     assert.ok(done > 20, `${done} writes were done`)
     assert.is(errors.length, 5, 'all three writes in flight fail, and so do the two writes after them')
     for (const error of errors) assert.match(error, /its file system is full \(ENOSPC\).*make room/)
@@ -71,8 +75,10 @@ function canMount(kind: 'tmpfs' | 'ext4'): boolean {
 test('a write beyond diskBytesMax fails, and confirmed writes are kept', async () => {
   const folder = testFolder()
   const { path } = folder
+
   try {
     const storage = await openStorage({ path, diskBytesMax: 16 * 2 ** 20 })
+
     await written(storage, { owner, record: record(1), append: entries(2) })
     let error: Error | undefined
     for (let offset = 0; error === undefined && offset < 30 * 2 ** 20; offset += 2 ** 20) {
@@ -80,7 +86,9 @@ test('a write beyond diskBytesMax fails, and confirmed writes are kept', async (
         error = thrown
       })
     }
+
     assert.match(String(error), /beyond diskBytesMax, 16777216 bytes.*raise diskBytesMax/)
+
     await storage.close()
     assert.is((await contentOf(path))?.entries.length, 2)
   } finally {
@@ -91,9 +99,12 @@ test('a write beyond diskBytesMax fails, and confirmed writes are kept', async (
 test('if there is no room to archive the content, it is kept', async () => {
   const folder = testFolder()
   const { path } = folder
+
   try {
     const storage = await openStorage({ path, diskBytesMax: 16 * 2 ** 20 })
+
     await written(storage, { owner, record: record(1) })
+
     // Each entry fills a segment. After three entries, there is no room for another segment.
     let chain = emptyChain
     for (const timeMs of [1, 2, 3]) {
@@ -101,8 +112,10 @@ test('if there is no room to archive the content, it is kept', async () => {
       await written(storage, { append: [append] })
       chain = append.chain
     }
+
     const archived = written(storage, { archive: true, owner, record: record(2) })
     assert.match(String(await archived.catch((error: unknown) => error)), /beyond diskBytesMax/)
+
     await storage.close()
     assert.is((await contentOf(path))?.entries.length, 3)
   } finally {

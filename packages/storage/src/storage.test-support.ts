@@ -29,6 +29,7 @@ export interface TestFolder {
 export function testFolder(): TestFolder {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-'))
   const path = join(folder, 'replica')
+
   return {
     path,
     copy(name) {
@@ -44,9 +45,11 @@ export function testFolder(): TestFolder {
 /** Returns a suite in which each test has a folder of its own. */
 export function folderSuite(name: string): Test<{ folder: TestFolder }> {
   const test = suite<{ folder: TestFolder }>(name)
+
   test.before.each((context) => {
     context.folder = testFolder()
   })
+
   test.after.each(({ folder }) => folder.remove())
   return test
 }
@@ -113,6 +116,7 @@ export async function comparable(stored: Stored | null): Promise<Content | null>
   for await (const chunk of stored.snapshot?.chunks ?? []) {
     chunks.push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length))
   }
+
   return {
     ...stored,
     entries: stored.entries.map(({ payload, chain }) => ({ payload, chain })),

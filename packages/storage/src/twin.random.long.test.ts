@@ -58,6 +58,7 @@ class RandomWrites {
       { chunk: { offset: this.#chunkBytes + 1, bytes: new Uint8Array(3) } },
       { begin: { index: 7, chain: emptyChain }, truncate: 6 },
     ]
+
     if (this.#start.index > 0) wrong.push({ truncate: this.#start.index - 1 })
     if (this.#chunkBytes === 0) wrong.push({ owner, snapshot: { index: 1, chain: emptyChain } })
     return wrong[this.#random(wrong.length)] as StorageWrite
@@ -70,6 +71,7 @@ class RandomWrites {
     const begin = this.#chance(8) ? this.#position() : undefined
     if (archive) this.#begin({ index: 0, chain: emptyChain })
     if (begin !== undefined) this.#begin(begin)
+
     return {
       ...(archive && { archive: true }),
       ...(this.#chance(3) && { owner: { ...owner, nodeid: 1 + this.#random(9) } }),
@@ -142,23 +144,30 @@ async function play(seed: number, path: string): Promise<void> {
   const writes = new RandomWrites(seed)
   const chance = randomOf(seed + 1)
   const disk = new MemoryDisk()
+
   for (let life = 0; life < lives; life++) {
-    const [storage, twin] = [await openStorage({ path }), disk.open()]
+    const storage = await openStorage({ path })
+    const twin = disk.open()
     const where = `seed ${seed}, life ${life}`
+
     const expected = {
       stored: await comparable(await twin.load()),
       archives: await comparableAll(disk.archives),
     }
+
     assert.equal(await allOf(storage), expected, where)
+
     for (let count = 0; count < writesPerLife; count++) {
       const turn = writes.turn()
       assert.equal(await outcomesOf(storage, turn), await outcomesOf(twin, turn), where)
     }
+
     if (chance(2) === 0) {
       const turn = [writes.wrong(), { record: record(99) }]
       assert.equal(await outcomesOf(storage, turn), ['failed', 'failed'], where)
       assert.equal(await outcomesOf(twin, turn), ['failed', 'failed'], where)
     }
+
     await Promise.all([storage.close(), twin.close()])
     writes.restart()
   }

@@ -31,6 +31,7 @@ export class Workload {
     if (following?.chunk !== undefined) return following
     const kind = this.#random(40)
     if (following === undefined && kind < 4 && this.#count > 1) return this.#chunks()
+
     return {
       owner,
       record: record(this.#count),
@@ -48,6 +49,7 @@ export class Workload {
       chunks.push({ chunk: { offset, bytes } })
       offset += bytes.length
     }
+
     // `next` replaces this empty write by the one that completes the snapshot.
     if (this.#random(3) > 0) chunks.push({})
     const [first, ...following] = chunks as [StorageWrite, ...StorageWrite[]]
@@ -86,11 +88,13 @@ export class Workload {
     const append: Entry[] = []
     for (let i = this.#random(6); i > 0; i--) {
       const { chain } = this.#at(this.#entries.length)
+
       // A few entries are large, so that segments fill up soon.
       const bytes = this.#random(15) === 0 ? this.#random(300_000) : 0
       append.push(entry(chain, this.#count * 10 + i, 7 + bytes))
       this.#entries.push(append.at(-1) as Entry)
     }
+
     return { append }
   }
 

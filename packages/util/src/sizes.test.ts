@@ -12,6 +12,7 @@ test('units with an i are powers of 1024, and the others are powers of 1000', ()
     '2Gi': 2 ** 31,
     '2G': 2e9,
   }
+
   for (const [text, bytes] of Object.entries(sizes)) is(parseSize(text), bytes, text)
   equal([parseSize('2', 1024), parseSize('2B', 1024)], [2048, 2])
 })

@@ -12,11 +12,14 @@ import { Nodes } from './nodes.ts'
 test('the error gives a reason if a host name has several addresses, and all refuse the connection', async () => {
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
+
   Object.assign(dns, { lookup: (_host: string, _options: object, found: Found) => found(null, addresses) })
   const nodes = new Nodes(['http://node.example:1'], { responseTimeoutMs: 60_000, deadlineMs: 0 })
   const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((each) => each)
   Object.assign(dns, { lookup })
+
   match(error.message, /: connect ECONNREFUSED 127\.0\.0\.1:1, connect ECONNREFUSED 127\.0\.0\.2:1/)
+
   nodes.close()
 })
 
@@ -33,12 +36,16 @@ test('a request that waits for no news is not aborted when the client switches t
     // The client has left the first node, which answers only now.
     for (const each of held) each.end('{}')
   })
+
   const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }))
+
   await waitUntil(() => held.length > 0)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
+
   is((await deleted).status, 200)
+
   nodes.close()
   for (const server of [first, second]) server.close()
 })
@@ -53,12 +60,16 @@ test('an answer may take longer than `responseTimeoutMs`, as long as parts of it
     }
     response.end(']')
   })
+
   // On a slow host, a part may come too late. The client then asks again, and waits up to five times
   // `responseTimeoutMs`.
   const options = { responseTimeoutMs: 300, deadlineMs: 20_000 }
   const nodes = new Nodes([await listen(server)], options)
+
   const { body } = await nodes.ask(() => ({ method: 'GET', path: '/' }))
+
   is((body as number[]).length, parts)
+
   nodes.close()
   server.close()
 })
@@ -77,12 +88,14 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
           .end(JSON.stringify({ error: { code: result[1], message: '' } }))
       }
     })
+
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
     nodes.close()
     server.close()
     return count
   }
+
   const noQuorum = [503, 'no-quorum'] as const
   const [inMinority, ...counts] = await Promise.all([
     countRequests([503, 'deadline-exceeded'], ...Array(20).fill(noQuorum), [200, '']),
@@ -90,6 +103,7 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
     countRequests(noQuorum),
     countRequests(null),
   ])
+
   equal(counts, [5, 1, 2])
   ok(inMinority < 20, 'The client has waited for a node that lost its majority in the stall')
 })
@@ -105,9 +119,12 @@ test('the client closes an idle connection before the server does', async () => 
       socket.once('close', () => resolve('by the server'))
     })
   })
+
   const nodes = new Nodes([await listen(server)], {})
   await nodes.ask(() => ({ method: 'GET', path: '/' }))
+
   is(await closed, 'by the client')
+
   nodes.close()
   server.close()
 })
@@ -116,8 +133,11 @@ test('closing the client ends an open request with an error that says so', async
   const server = createStandIn(() => nodes.close())
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
+
   const error = await nodes.ask(() => request).catch((each) => each)
+
   match(error.message, /^The client was closed$/)
+
   server.close()
 })
 
@@ -126,8 +146,11 @@ test("only a node's own 503 proves that a request was not applied", async () => 
   for (const [outcome, body] of Object.entries(bodies)) {
     const headers = outcome === 'unapplied' ? { 'quorate-node': 1 } : {}
     const server = createServer((_, response) => response.writeHead(503, headers).end(body))
+
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
+
     is(await nodes.ask(() => ({ method: 'POST', path: '/' })).catch((error) => error.outcome), outcome)
+
     nodes.close()
     server.close()
   }
@@ -138,13 +161,16 @@ test("a gateway's error leaves a command in doubt, even if it has the shape of a
   const server = createServer((_, response) => response.writeHead(500).end(body))
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
   const { outcome } = await nodes.ask({ method: 'POST', path: '/' }).catch((error) => error)
+
   nodes.close()
   server.close()
+
   is(outcome, 'unknown')
 })
 
 test('a client retries with new credentials, and gives up if there are none', async () => {
-  let [valid, inFile] = ['old', 'old']
+  let valid = 'old'
+  let inFile = 'old'
   const server = createStandIn(({ headers }, response) =>
     response.writeHead(headers.authorization === `Bearer ${valid}` ? 200 : 401).end('{}'),
   )
@@ -153,6 +179,7 @@ test('a client retries with new credentials, and gives up if there are none', as
     responseTimeoutMs: 60_000,
     deadlineMs: 0,
   }
+
   const nodes = new Nodes([await listen(server)], options)
   const ask = async (): Promise<number> => (await nodes.ask(() => ({ method: 'GET', path: '/' }))).status
   is(await ask(), 200)
@@ -160,6 +187,7 @@ test('a client retries with new credentials, and gives up if there are none', as
   is(await ask(), 200)
   ;[valid, inFile] = ['newer', 'wrong']
   is(await ask(), 401)
+
   nodes.close()
   server.close()
 })

@@ -8,34 +8,34 @@ const sent = (value: unknown): unknown =>
   typedJson.decode(JSON.parse(JSON.stringify(typedJson.encode(value))))
 
 const values = [
-  ...[
-    undefined,
-    null,
-    true,
-    '',
-    '\ud800\u2028',
-    0,
-    -0,
-    0.1,
-    Number.NaN,
-    Number.NEGATIVE_INFINITY,
-    -(2n ** 70n),
-  ],
-  ...[
-    new Date(0),
-    new Date(8.64e15),
-    new Date(-8.64e15),
-    new Uint8Array(0),
-    Uint8Array.from({ length: 200_000 }, (_, at) => at),
-  ],
-  ...[
-    { $date: 5 },
-    { a: 1, $b: 2 },
-    { $object: [] },
-    JSON.parse('{"__proto__": 1}'),
-    { constructor: { prototype: 1 } },
-  ],
-  ...[[], {}, new Set(), new Map(), [['a', 1]]],
+  undefined,
+  null,
+  true,
+  '',
+  '\ud800\u2028',
+  0,
+  -0,
+  0.1,
+  Number.NaN,
+  Number.NEGATIVE_INFINITY,
+  -(2n ** 70n),
+
+  new Date(0),
+  new Date(8.64e15),
+  new Date(-8.64e15),
+  new Uint8Array(0),
+  Uint8Array.from({ length: 200_000 }, (_, at) => at),
+
+  { $date: 5 },
+  { a: 1, $b: 2 },
+  { $object: [] },
+  JSON.parse('{"__proto__": 1}'),
+  { constructor: { prototype: 1 } },
+  [],
+  {},
+  new Set(),
+  new Map(),
+  [['a', 1]],
 ]
 
 test('typed JSON keeps every value, in every container', () => {
@@ -63,7 +63,9 @@ test('a Buffer is sent without the rest of its pool, and the objects of another 
 
 test('a value that cannot be sent is refused with its place', () => {
   const cycle: unknown[] = []
+
   cycle.push(cycle)
+
   throws(() => typedJson.encode({ a: [new URL('http://a')] }), /value\.a\.0 is a URL/)
   for (const value of [
     () => {},
@@ -87,10 +89,12 @@ test('malformed typed JSON is refused', () => {
   const deep = JSON.parse(`${'['.repeat(30_000)}${']'.repeat(30_000)}`)
   const kinds = ['undefined', 'number', 'bigint', 'date', 'bytes', 'map', 'set', 'object', 'other']
   const malformed = kinds.flatMap((kind) => ['?', {}, true].map((content) => ({ [`$${kind}`]: content })))
+
   const padded = [{ $bigint: '1' }, { $undefined: null }, { $date: null }].map((each) => ({
     ...each,
     more: 1,
   }))
+
   for (const json of [deep, { $map: [1] }, { $map: [[1]] }, ...padded, ...malformed]) {
     throws(
       () => typedJson.decode(json),
@@ -107,6 +111,7 @@ test('plain JSON has the usual forms, and they can be read again', () => {
     map: new Map([['a', 1]]),
     set: new Set([1]),
   }
+
   const plain = {
     date: '1970-01-01T00:00:00.000Z',
     bigint: '18446744073709551616',
@@ -114,7 +119,9 @@ test('plain JSON has the usual forms, and they can be read again', () => {
     map: [['a', 1]],
     set: [1],
   }
+
   equal(plainJson.encode({ ...typed, $key: 1 }), { ...plain, $key: 1 })
+
   for (const [kind, form] of Object.entries(plain)) {
     deepStrictEqual(fromPlainForm(kind, form), Reflect.get(typed, kind))
   }

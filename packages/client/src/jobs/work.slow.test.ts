@@ -15,10 +15,13 @@ import { performWork, type Work } from './work.ts'
 
 interface Run {
   greet(work: Work): unknown
+
   /** Answers a request about the run. `events` is the stream by which the node has handed it over. */
   respond(request: IncomingMessage, response: ServerResponse, events: ServerResponse): unknown
+
   /** Ends the application. */
   readonly stop: AbortController
+
   readonly responseTimeoutMs?: number
   warn?(message: string): void
 }
@@ -42,6 +45,7 @@ async function perform({
     events = response.writeHead(200, { 'content-type': 'text/event-stream' })
     events.write('event: item\ndata: {"type":"run","run":{"run":1,"token":5,"handler":"greet"}}\n\n')
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const nodes = new Nodes([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], {
     responseTimeoutMs,
@@ -57,6 +61,7 @@ test('output is sent only once, even if the handler ends while its lease is bein
   const outputs: string[] = []
   const stop = new AbortController()
   const renewal = new EventTarget()
+
   await perform({
     stop,
     async greet({ log }) {
@@ -69,16 +74,19 @@ test('output is sent only once, even if the handler ends while its lease is bein
         renewal.dispatchEvent(new Event('begin'))
         await sleep(200)
       }
+
       response.end(formatLease(60_000))
       if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
+
   equal(outputs, ['', 'Hello\n', ''])
 })
 
 test('the signal of a handler that was blocked beyond its lease has fired, before any timer has run', async () => {
   const stop = new AbortController()
   const seen: boolean[] = []
+
   await perform({
     stop,
     greet({ signal }) {
@@ -91,13 +99,16 @@ test('the signal of a handler that was blocked beyond its lease has fired, befor
     },
     respond: (_, response) => response.end(formatLease(200000)),
   })
+
   equal(seen, [false, true])
 })
 
 test('an application waits for its first lease as long as the node answers', async () => {
   const { now } = performance
   const stop = new AbortController()
-  let [requests, calls] = [0, 0]
+  let requests = 0
+  let calls = 0
+
   await perform({
     stop,
     responseTimeoutMs: 60_000,
@@ -110,7 +121,9 @@ test('an application waits for its first lease as long as the node answers', asy
       if (requests === 1) stop.abort()
     },
   })
+
   performance.now = now
+
   is(calls, 1)
 })
 
@@ -118,6 +131,7 @@ test('only the end of a long output is sent, and a request without an answer is 
   const sizes: number[] = []
   let isSilent = true
   const stop = new AbortController()
+
   await perform({
     stop,
     greet({ log }) {
@@ -134,6 +148,7 @@ test('only the end of a long output is sent, and a request without an answer is 
       if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
+
   ok(sizes.length < 20, `${sizes.length} requests`)
 })
 
@@ -143,6 +158,7 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
   let output = ''
   let outcomes = 0
   let stopRun = (): unknown => undefined
+
   await perform({
     stop,
     async greet({ log, signal }) {
@@ -158,10 +174,12 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
         request.socket.destroy()
         return
       }
+
       output += body.output
       response.end(formatLease(60_000, output !== ''))
     },
   })
+
   equal([output.length, outcomes], [written.length + 1, 2])
 })
 
@@ -170,6 +188,7 @@ test('a run begins even if its node answers only the second request for a lease'
   const timer = setTimeout(() => stop.abort(), 2_000)
   let requests = 0
   let hasBegun = false
+
   await perform({
     stop,
     responseTimeoutMs: 100,
@@ -181,7 +200,9 @@ test('a run begins even if its node answers only the second request for a lease'
       if (++requests > 1) response.end(formatLease(60_000))
     },
   })
+
   clearTimeout(timer)
+
   ok(hasBegun)
 })
 
@@ -189,6 +210,7 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
   const stop = new AbortController()
   let requests = 0
   let requestsBefore = 0
+
   await perform({
     stop,
     greet() {
@@ -201,6 +223,7 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
       response.end(formatLease(isLate ? 100 : 5_000))
     },
   })
+
   ok(requestsBefore > 1, `${requestsBefore} requests`)
 })
 
@@ -208,6 +231,7 @@ test('no outcome is sent for a handler that was aborted because its node was sil
   const stop = new AbortController()
   const paths: (string | undefined)[] = []
   let hasBegun = false
+
   await perform({
     stop,
     responseTimeoutMs: 100,
@@ -222,6 +246,7 @@ test('no outcome is sent for a handler that was aborted because its node was sil
       if (!hasBegun) response.end(formatLease(1000))
     },
   })
+
   equal(
     paths.filter((path) => !path?.endsWith('renewAttempt')),
     [],
@@ -231,6 +256,7 @@ test('no outcome is sent for a handler that was aborted because its node was sil
 test('a failed handler reports its reason, and its output ends with the stack and the causes', async () => {
   const stop = new AbortController()
   let last = { message: '', output: '' }
+
   await perform({
     stop,
     greet({ log }) {
@@ -244,6 +270,7 @@ test('a failed handler reports its reason, and its output ends with the stack an
       response.end(formatLease(60_000))
     },
   })
+
   is(last.message, 'refused ::1, refused 127.0.0.1')
   match(last.output, /^Hello\nAggregateError\n +at .*greet.*Caused by: Error: refused ::1/s)
 })
@@ -253,6 +280,7 @@ test('a handler that ignores its signal causes a warning, which is also in the o
   const warnings: string[] = []
   let requests = 0
   let output = ''
+
   await perform({
     stop,
     greet: () => once(stop.signal, 'abort'),
@@ -265,6 +293,7 @@ test('a handler that ignores its signal causes a warning, which is also in the o
       response.end(formatLease(600_000, ++requests > 1))
     },
   })
+
   match(output, /handler 'greet' .* run 1 .* signal/)
   equal(warnings, [output.trim()])
 })

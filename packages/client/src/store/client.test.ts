@@ -18,10 +18,13 @@ test('`deletePrefix` is unapplied only if none of its transactions was applied',
     webSocket: false,
     responseTimeoutMs: 60_000,
   })
+
   const fail = () => client.deletePrefix('a').catch(({ code, outcome }) => `${code} ${outcome}`)
   const failures = [await fail(), await fail()]
+
   await client.close()
   server.close()
+
   equal(failures, ['forbidden unknown', 'forbidden unapplied'])
 })
 

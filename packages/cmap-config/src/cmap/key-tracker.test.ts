@@ -75,8 +75,10 @@ for (const Order of [Daemon, OldestFirst]) {
   test(`${Order.name}: the changes of a reload are reported together, and every other change separately`, async () => {
     const daemon = new Order({ a: 1, b: 1, [reloadKey]: 0 })
     const { reported } = await begin(daemon)
+
     daemon.set('a', 2)
     daemon.set(reloadKey, 1)
+
     for (const [key, value] of [
       ['a', 3],
       ['b', undefined],
@@ -86,7 +88,9 @@ for (const Order of [Daemon, OldestFirst]) {
     ] as const) {
       daemon.set(key, value)
     }
+
     equal(reported, ['set a 1→2'])
+
     daemon.set(reloadKey, 0)
     daemon.set('a', 5)
     equal(reported, ['set a 1→2', 'reload a 2→4, b 1→undefined', 'set a 4→5'])
@@ -96,20 +100,25 @@ for (const Order of [Daemon, OldestFirst]) {
 test('the first reload, which creates the key config.reload_in_progress, causes one report', async () => {
   const daemon = new Daemon()
   const { reported } = await begin(daemon, { prefix: 'config.' })
+
   daemon.set(reloadKey, 1)
   daemon.set(reloadKey, 0)
+
   equal(reported, [`reload ${reloadKey} undefined→0`])
 })
 
 test('a tracking that starts during a reload gets the remaining changes at the end of the reload', async () => {
   const daemon = new Daemon({ a: 1, [reloadKey]: 1 })
+
   const { reported, entries } = await begin(daemon, { key: 'a' })
   equal(
     entries.map(({ value }) => value),
     [1],
   )
+
   daemon.set('a', 2)
   equal(reported, [])
+
   daemon.set(reloadKey, 0)
   daemon.set('a', 3)
   equal(reported, ['reload a 1→2', 'set a 2→3'])
@@ -121,38 +130,46 @@ test('a change that happens while the entries are read is either in the entries 
   const reloads = await follow(daemon, () => tracked)
   const tracked = new KeyTracker({ key: 'a' }, (changes) => reported.push(line(changes)))
   const begun = tracked.start(reloads)
+
   daemon.set('a', 2)
   const [entry] = await begun
   daemon.set('a', 3)
+
   equal([entry?.value, reported], [2, ['set a 2→3']])
 })
 
 test('if the daemon dies during a reload, the values before the reload are compared with those after the restart', async () => {
   const daemon = new Daemon({ a: 1, b: 1, c: 1 })
   const { tracked, reported } = await begin(daemon)
+
   daemon.set(reloadKey, 1)
   daemon.set('a', 2)
   daemon.set('b', 2)
   const next = new Daemon({ a: 1, b: 3, c: 1 })
   await tracked.resume(await follow(next, () => tracked))
   next.set('c', 2)
+
   equal(reported, ['reconnect b 1→3', 'set c 1→2'])
 })
 
 test('after a restart without changes, nothing is reported, and the next change has the cause "set"', async () => {
   const { tracked, reported } = await begin(new Daemon({ a: 1 }))
   const next = new Daemon({ a: 1 })
+
   await tracked.resume(await follow(next, () => tracked))
   next.set('a', 2)
+
   equal(reported, ['set a 1→2'])
 })
 
 test('if a reload is in progress after a restart, all changes are reported together at the end of the reload', async () => {
   const { tracked, reported } = await begin(new Daemon({ a: 1, b: 1 }), { prefix: '' })
   const next = new Daemon({ a: 2, b: 1, [reloadKey]: 1 })
+
   await tracked.resume(await follow(next, () => tracked))
   next.set('b', 2)
   equal(reported, [])
+
   next.set(reloadKey, 0)
   equal(reported, [`reconnect a 1→2, b 1→2, ${reloadKey} undefined→0`])
 })
@@ -161,8 +178,10 @@ test('a change that happens while the entries are read after a restart has the c
   const { tracked, reported } = await begin(new Daemon({ a: 1, b: 1 }))
   const next = new Daemon({ a: 1, b: 1 })
   const resumed = tracked.resume(await follow(next, () => tracked))
+
   next.set('a', 2)
   await resumed
+
   equal(reported, ['reconnect a 1→2'])
 })
 
@@ -174,7 +193,9 @@ test('a tracking whose entries cannot be read is stopped', async () => {
     },
     entries: () => Promise.reject(new Error('unreadable')),
   }
+
   const begun = new KeyTracker({ key: 'a' }, () => undefined).start(new Reloads(session))
+
   equal(await begun.catch(({ message }) => message), 'unreadable')
   equal(ended, true)
 })
@@ -184,9 +205,11 @@ test('a stopped tracking reports nothing, even if it is being resumed', async ()
   const { tracked, reported } = await begin(daemon)
   const next = new Daemon({ a: 2 })
   const resumed = tracked.resume(await follow(next, () => tracked))
+
   tracked.stop()
   await resumed
   next.set('a', 3)
+
   equal(reported, [])
 })
 

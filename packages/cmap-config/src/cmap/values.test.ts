@@ -63,12 +63,15 @@ test('a string is encoded without a final NUL, and decoded from bytes that end w
 
 test('numbers are decoded from memory that is not aligned', () => {
   const memory = Buffer.alloc(9)
+
   memory.set(encode('uint64', 5n), 1)
+
   assert.is(decodeValue('uint64', memory.subarray(1)).value, 5n)
 })
 
 test('the types have the numbers of corosync/cmap.h, and an unknown number is refused', () => {
   const types = [...bounds.map(([type]) => type), 'float', 'double', 'string', 'binary'] as CmapType[]
+
   assert.equal(types.map(encodeType), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
   assert.equal(
     types.map((_, i) => decodeType(i + 1, 'cmap_get')),
@@ -82,8 +85,10 @@ test('the types have the numbers of corosync/cmap.h, and an unknown number is re
 
 test('decoded bytes are a Uint8Array with its own memory', () => {
   const memory = Buffer.from([1, 2])
+
   const { value } = decodeValue('binary', memory)
   assert.equal(value, Uint8Array.of(1, 2))
+
   memory.fill(0)
   assert.equal(value, Uint8Array.of(1, 2))
 })
@@ -91,7 +96,9 @@ test('decoded bytes are a Uint8Array with its own memory', () => {
 test('encoding copies the bytes of a binary value', () => {
   const memory = Uint8Array.of(1, 2)
   const written = encode('binary', memory)
+
   memory.fill(0)
+
   assert.equal(written, Uint8Array.of(1, 2))
 })
 

@@ -36,10 +36,12 @@ test('at the start, the configuration has the entries below its prefix', async (
 
 test('each set of changes is reported once, with its keys and the old and new values', async () => {
   const { map, config, reported } = await open()
+
   map.change({ 'service.size': 7, 'service.tags.0': 'a' }, 'reload')
   map.change({ 'service.size': 8 })
   map.change({ 'service.size': undefined })
   await sleep(0)
+
   assert.equal(reported, [
     ['reload', 100, 7, ['service.size', 'service.tags.0']],
     ['set', 7, 8, ['service.size']],
@@ -51,27 +53,33 @@ test('each set of changes is reported once, with its keys and the old and new va
 test('a change that does not affect the value is not reported', async () => {
   const { map, config, reported } = await open({ 'service.size': 7 })
   const before = config.value
+
   map.change({ 'service.size': '7' })
   map.change({ 'service.other': 1 })
   await sleep(0)
+
   assert.equal(reported, [])
   assert.is(config.value, before)
 })
 
 test('an invalid value is reported once, and the last valid one stays in use', async () => {
   const { map, config, reported, problems } = await open({ 'service.size': 7 })
+
   map.change({ 'service.size': 'x' })
   map.change({ 'service.tags.0': 'a' })
   await sleep(0)
   assert.equal(config.value, { size: 7, tags: ['a'] })
   assert.equal(reported, [['set', 7, 7, ['service.tags.0']]])
   assert.is(problems.length, 1)
+
   const [[problem]] = problems as [[ConfigProblem]]
   assert.equal(problem, { key: 'service.size', reason: 'expected a number, or a size such as 500kB or 2GiB' })
   assert.equal(config.problems, [problem])
+
   map.change({ 'service.size': 5000 })
   await sleep(0)
   assert.is(problems.length, 2)
+
   map.change({ 'service.size': 9 })
   await sleep(0)
   assert.equal(config.problems, [])
@@ -80,8 +88,10 @@ test('an invalid value is reported once, and the last valid one stays in use', a
 
 test('a misspelt key is reported with a suggestion, until it is deleted', async () => {
   const { map, config } = await open({ 'service.sise': 9 })
+
   assert.is(config.value.size, 100)
   assert.equal(config.problems, [{ key: 'service.sise', reason: 'there is no such key. Did you mean size?' }])
+
   map.change({ 'service.sise': undefined, 'service.size': 9 })
   await sleep(0)
   assert.equal([config.value.size, config.problems], [9, []])
@@ -89,16 +99,20 @@ test('a misspelt key is reported with a suggestion, until it is deleted', async 
 
 test('at the start, the default replaces an invalid value, and the problem is reported', async () => {
   const { config, problems } = await open({ 'service.size': 5000 })
+
   assert.is(config.value.size, 100)
   assert.is(config.problems.length, 1)
+
   await sleep(0)
   assert.is(problems.length, 1)
 })
 
 test('without a handler, a problem is emitted as a process warning', async () => {
   const warned = new Promise<Error & { code?: string }>((resolve) => process.once('warning', resolve))
+
   await liveConfig({ map: new MemoryMap({ 'service.size': 'x' }), prefix: 'service.', schema })
   const { message, code } = await warned
+
   assert.is(code, 'QUORATE_CONFIG_INVALID')
   assert.match(message, /because parts of the configuration are invalid: service\.size: expected a number/)
 })
@@ -106,9 +120,11 @@ test('without a handler, a problem is emitted as a process warning', async () =>
 test('if invalid values have no defaults, opening fails with a list of all problems, and the tracking ends', async () => {
   const map = new MemoryMap({ 'service.a': 'x' })
   const required = z.object({ a: z.number(), b: z.string() })
+
   const error = await liveConfig({ map, prefix: 'service', schema: required }).catch(
     (thrown: unknown) => thrown,
   )
+
   assert.instance(error, ConfigError)
   assert.match(String(error), /below "service\." is not valid.*service\.a: .*; service\.b: .*expected string/)
   assert.equal(
@@ -120,22 +136,28 @@ test('if invalid values have no defaults, opening fails with a list of all probl
 
 test('opening fails with a TypeError if the schema does not implement Standard Schema', async () => {
   const map = new MemoryMap({})
+
   for (const wrong of [undefined, { type: 'object' }]) {
     const opening = liveConfig({ map, prefix: 'service', schema: wrong as unknown as typeof schema })
+
     const error = await opening.catch((thrown: unknown) => thrown)
+
     assert.instance(error, TypeError)
     assert.match(String(error), /the schema does not implement Standard Schema/)
   }
+
   assert.is(map.trackings, 0)
 })
 
 test('opening fails with advice if the schema has no JSON Schema', async () => {
   const { version, vendor, validate } = schema['~standard']
+
   const opening = liveConfig({
     map: new MemoryMap(),
     prefix: 'a',
     schema: { '~standard': { version, vendor, validate } },
   })
+
   assert.match(await opening.then(String, String), /^TypeError.*Standard JSON Schema/)
 })
 
@@ -146,6 +168,7 @@ test('no problem and no error contains a value, even if the schema quotes it', a
   const throwing = z.string().transform((text) => {
     throw new Error(`cannot parse ${text}`)
   })
+
   for (const [url, entries] of [
     [z.url(), { 'a.url': 'postgres//hunter2@db', 'a.pasword': 'hunter2' }],
     [z.int(), { 'a.url': 'hunter2' }],
@@ -163,7 +186,9 @@ test('no problem and no error contains a value, even if the schema quotes it', a
       prefix: 'a',
       schema: z.object({ url, password: z.string() }),
     }
+
     const error = await liveConfig(options).catch((thrown: unknown) => thrown)
+
     assert.instance(error, ConfigError)
     assert.not.match(inspect(error, { depth: null }), 'hunter2')
   }
@@ -185,15 +210,19 @@ test('the value is frozen', async () => {
 
 test('the value is frozen at all levels, even if the schema has frozen the outermost one', async () => {
   const map = new MemoryMap({ 'service.tags.0': 'a' })
+
   const config = await liveConfig({ map, prefix: 'service', schema: schema.readonly() })
+
   assert.throws(() => config.value.tags.push('b'), TypeError)
 })
 
 test('next resolves with the next change, and can be aborted', async () => {
   const { map, config } = await open()
   const next = config.next()
+
   map.change({ 'service.size': 7 })
   assert.is((await next).value.size, 7)
+
   const controller = new AbortController()
   const aborted = config.next({ signal: controller.signal })
   controller.abort(new Error('enough'))
@@ -204,10 +233,12 @@ test('next resolves with the next change, and can be aborted', async () => {
 test('after close, nothing is tracked or reported, and the value stays', async () => {
   const { map, config, reported } = await open()
   const next = config.next().catch(String)
+
   map.change({ 'service.size': 5 })
   await config.close()
   await config.close()
   await sleep(0)
+
   assert.is(map.trackings, 0)
   assert.match(String(await next), /is closed/)
   assert.match(String(await config.next().catch(String)), /is closed/)
@@ -222,9 +253,11 @@ test('a listener that was registered twice and removed once is called once', asy
     calls += 1
   }
   const [remove] = [config.on('change', listener), config.on('change', listener)]
+
   remove()
   map.change({ 'service.size': 5 })
   await sleep(0)
+
   assert.is(calls, 1)
 })
 
@@ -236,10 +269,12 @@ test('a slow schema does not replace a newer value by an older one', async () =>
   })
   const config = await liveConfig({ map, prefix: 'service', schema: slow })
   const sizes: number[] = []
+
   config.on('change', ({ value }) => sizes.push(value.size))
   for (const size of [1, 2, 3]) map.change({ 'service.size': size })
   await waitUntil(() => config.value.size === 3)
   await sleep(40)
+
   assert.equal(sizes, [1, 2, 3])
 })
 
@@ -254,10 +289,12 @@ test('a change during the first evaluation is not missed', async () => {
     return sleep(1, true)
   })
   const opening = liveConfig({ map, prefix: 'service', schema: slow })
+
   await sleep(1)
   map.change({ 'service.size': 2 })
   proceed()
   const config = await opening
+
   assert.is(config.value.size, 1)
   assert.is((await config.next()).value.size, 2)
 })
@@ -266,6 +303,7 @@ test('an error in a listener affects neither other listeners nor later changes',
   const { map, config, reported } = await open()
   const thrown: unknown[] = []
   const note = (error: unknown) => thrown.push(error)
+
   process.on('uncaughtException', note)
   config.on('change', () => {
     throw new Error('a bug')
@@ -274,6 +312,7 @@ test('an error in a listener affects neither other listeners nor later changes',
   map.change({ 'service.size': 6 })
   await waitUntil(() => thrown.length >= 2)
   process.off('uncaughtException', note)
+
   assert.is(thrown.length, 2)
   assert.is(reported.length, 2)
 })

@@ -53,8 +53,10 @@ test('values in arrays, unions and intersections are converted as well', async (
   const schema = z.object({
     node: z.array(z.object({ nodeid: z.number(), ports: z.array(z.union([z.number(), z.boolean()])) })),
   })
+
   const found = { 'node.0.nodeid': '1', 'node.0.ports.0': 'off', 'node.0.ports.1': '8' }
   assert.equal((await read(schema, found)).value, { node: [{ nodeid: 1, ports: [false, 8] }] })
+
   const both = z.object({ a: z.number() }).and(z.object({ a: z.number().max(9) }))
   assert.equal((await read(both, { a: '5' })).value, { a: 5 })
 })
@@ -77,6 +79,7 @@ test('a number in JSON is rejected if it would change, and the advised quotes ke
     [z.unknown(), '1e999', '1e999'],
     [z.preprocess(String, z.string()), long, long],
   ]
+
   for (const [item, digits, quoted] of cases) {
     const schema = z.object({ list: z.array(item), section: z.object({ ids: z.record(z.string(), item) }) })
     const readJson = (json: string) =>
@@ -105,6 +108,7 @@ test('a floating-point number becomes neither a string nor a bigint, because its
 
 test('at the start, the default replaces a refused value', async () => {
   const { value, refused, reasons } = await read(service, { size: '5000', fast: 'maybe' })
+
   assert.equal(value, { size: 100, name: 'none', fast: false })
   assert.equal(refused, ['fast', 'size'])
   assert.match(String(reasons), /^expected yes or no,Too big/)
@@ -112,7 +116,9 @@ test('at the start, the default replaces a refused value', async () => {
 
 test('at the start, a refused value without a default makes the configuration unusable, and all problems are listed', async () => {
   const schema = z.object({ a: z.number(), b: z.number(), c: z.number() })
+
   const { value, refused } = await read(schema, { a: 'x', c: 'y' })
+
   assert.is(value, null)
   assert.equal(refused, ['a', 'b', 'c'])
 })
@@ -125,6 +131,7 @@ test('after the start, the last good value replaces a refused one, and all other
 
 test('a deleted value returns to its default, and a required one keeps its last value', async () => {
   assert.equal((await read(service, {}, { size: 7 })).value, { size: 100, name: 'none', fast: false })
+
   const { value, refused } = await read(z.object({ must: z.number() }), {}, { must: 7 })
   assert.equal(value, { must: 7 })
   assert.equal(refused, ['must'])
@@ -134,7 +141,9 @@ test('if two values do not fit each other, the last good value replaces the one 
   const range = z
     .object({ low: z.number(), high: z.number() })
     .refine(({ low, high }) => low <= high, { path: ['high'], error: 'below low' })
+
   const { value, refused } = await read(range, { low: '5', high: '3' }, { low: 1, high: 9 })
+
   assert.equal(value, { low: 5, high: 9 })
   assert.equal(refused, ['high'])
 })
@@ -143,7 +152,9 @@ test('if the schema refuses a new value and also the last good one, the new conf
   const range = z
     .object({ low: z.number(), high: z.number() })
     .refine(({ low, high }) => low <= high, { path: ['high'], error: 'below low' })
+
   assert.is((await read(range, { low: 50, high: 60 }, { low: 1, high: 9 })).refused.length, 0)
+
   const { value, refused } = await read(range, { low: 50, high: 3 }, { low: 1, high: 9 })
   assert.is(value, null)
   assert.equal(refused, ['high'])
@@ -153,13 +164,16 @@ test('if a section is refused as a whole, its last good values replace all of it
   const section = z.object({ a: z.number().default(1), b: z.number().default(2) })
   const schema = z.object({ part: section.refine(({ a, b }) => a + b < 10, 'too much') })
   const found = { 'part.a': 9, 'part.b': 9 }
+
   const { value, refused } = await read(schema, found, { 'part.a': 5 })
+
   assert.equal(value, { part: { a: 5, b: 2 } })
   assert.equal(refused, ['part'])
 })
 
 test('an issue with the whole configuration makes it unusable', async () => {
   const { value, refused, reasons } = await read(z.strictObject({ a: z.number() }), { a: 1, b: 2 }, { a: 1 })
+
   assert.is(value, null)
   assert.equal(refused, ['', 'b'])
   assert.match(String(reasons), /Unrecognized key/)
@@ -167,7 +181,9 @@ test('an issue with the whole configuration makes it unusable', async () => {
 
 test('a value with other keys below it is ignored and reported', async () => {
   const schema = z.object({ a: z.object({ b: z.number() }) })
+
   const { value, refused, reasons } = await read(schema, { a: 5, 'a.b': 1 })
+
   assert.equal(value, { a: { b: 1 } })
   assert.equal(refused, ['a'])
   assert.match(String(reasons), /the section that contains a\.b/)
@@ -177,7 +193,9 @@ test('a schema that throws refuses the whole configuration', async () => {
   const schema = z.object({}).refine(() => {
     throw new Error('a bug')
   })
+
   const { value, reasons } = await read(schema, {}, {})
+
   assert.is(value, null)
   assert.match(String(reasons), /the schema threw Error$/)
 })
@@ -266,8 +284,10 @@ for (const [title, [name, field, ...pairs]] of Object.entries(conversions)) {
 
 test('a union takes the variant to which the keys belong', async () => {
   const x = z.object({ x: z.int() })
+
   const sections = z.union([z.object({ s: x }), z.object({ t: x })])
   equal((await read(sections, { 't.x': '5' })).value, { t: { x: 5 } })
+
   const strict = z.union([x.strict(), x.extend({ y: z.int() }).strict()])
   equal((await read(strict, { x: '1', y: '2' })).value, { x: 1, y: 2 })
 })
@@ -283,6 +303,7 @@ test('each variant of a union converts its own values', async () => {
 
 test('a bigint becomes a number if it is a safe integer', () => {
   const reading = (value: bigint) => toRawValue({ type: 'uint64', value, length: 8 })
+
   assert.is(reading(5n), 5)
   assert.is(reading(2n ** 53n - 1n), 2 ** 53 - 1)
   assert.is(reading(2n ** 53n), 2n ** 53n)
@@ -299,6 +320,7 @@ test('dots separate levels', () => {
 
 test('without a shape, a level with the names 0, 1, … becomes an array, even if they are not in order', () => {
   assert.equal(nested({ 'node.1.id': 2, 'node.0.id': 1 }), { node: [{ id: 1 }, { id: 2 }] })
+
   const eleven = Object.fromEntries(Array.from({ length: 11 }, (_, place) => [`a.${place}`, place]))
   assert.equal(nested(eleven), { a: Array.from({ length: 11 }, (_, place) => place) })
 })

@@ -108,6 +108,7 @@ test('a problem names its key, also after a gap and inside JSON, and the last va
 
 test('a default of the whole configuration applies without keys, and a recursive schema is not filled for ever', async () => {
   deepStrictEqual((await open(new MemoryMap(), db.default({ pool: 7 }))).value, { pool: 7 })
+
   const chain: z.ZodType = z.object({ next: z.lazy(() => chain).nullable() })
   await rejects(open(new MemoryMap(), chain), { name: 'ConfigError' })
 })
@@ -152,6 +153,7 @@ function createSection(random: Random, depth: number): Model {
     record: z.record(z.string(), item.schema),
     array: z.array(item.schema),
   }
+
   return {
     schema: schemas[kind],
     draw(path) {
@@ -175,6 +177,7 @@ function createModel(random: Random, depth: number): Model {
   const model = depth === 0 || random.below(5) === 0 ? createScalar(random) : createSection(random, depth)
   if (random.below(2) === 0) return model
   const fallback = random.pick([undefined, model.draw('').value])
+
   return {
     schema: fallback === undefined ? model.schema.optional() : model.schema.default(fallback),
     draw(path) {
@@ -192,13 +195,16 @@ test("with random schemas and edits, the running value of valid keys equals a fr
     let { keys } = model.draw('a')
     const map = new MemoryMap(inApp(keys))
     const running = await open(map, schema)
+
     for (let step = 0; step < 5; step++) {
       const next = model.draw('a')
+
       // The keys change one by one, so the states in between may be invalid.
       for (const key of Object.keys({ ...keys, ...next.keys })) {
         if (random.below(5) === 0) map.change(inApp({ [key]: 'nonsense' }))
         map.change(inApp({ [key]: next.keys[key] }))
       }
+
       keys = next.keys
       await setImmediate()
       await using fresh = await open(map, schema)

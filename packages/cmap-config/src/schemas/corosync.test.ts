@@ -50,7 +50,9 @@ test('configuredTotem has the values of corosync.conf, and a cluster name of dig
 test('nodeList has the nodes with their addresses and votes, and the local node', async () => {
   const { value } = await liveConfig({ map: corosync(), ...nodeList })
   const second = { nodeid: 2, name: undefined, votes: 3, addresses: { 0: '10.0.0.2' } }
+
   const first = { nodeid: 1, name: 'node1', votes: 1, addresses: { 0: '10.0.0.1', 1: '10.1.0.1' } }
+
   assert.equal(value, { nodes: [first, second], local: second })
 })
 
@@ -60,7 +62,9 @@ test('a node list whose positions have gaps is read in ascending order', async (
     'nodelist.node.10.nodeid': 3,
     'nodelist.node.9.nodeid': 4,
   })
+
   const { value } = await liveConfig({ map, ...nodeList })
+
   assert.equal(
     value.nodes.map(({ nodeid }) => nodeid),
     [2, 4, 3],
@@ -69,6 +73,7 @@ test('a node list whose positions have gaps is read in ascending order', async (
 
 test('quorum converts numbers to booleans, and text to numbers', async () => {
   const { value } = await liveConfig({ map: corosync(), ...quorum })
+
   assert.is(value.twoNode, true)
   assert.is(value.waitForAll, undefined)
   assert.equal(value.device, { model: undefined, votes: 1 })
@@ -77,8 +82,10 @@ test('quorum converts numbers to booleans, and text to numbers', async () => {
 test('runtimeMembers lists the nodes that were seen, and follows their status', async () => {
   const map = corosync()
   const config = await liveConfig({ map, ...runtimeMembers })
+
   const addresses = { 0: '10.0.0.1', 1: '10.1.0.1' }
   assert.equal(config.value, [{ nodeid: 1, status: 'joined', addresses, joins: 1, configVersion: 0 }])
+
   map.change({ 'runtime.members.1.status': 'left' })
   await sleep(0)
   assert.is(config.value[0]?.status, 'left')
@@ -90,23 +97,29 @@ test('runtimeMembers lists a node only when all of its keys exist, and reports n
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
   const config = await liveConfig({ map, ...runtimeMembers, invalid })
   const reported: number[] = []
+
   config.on('change', ({ value }) => void reported.push(value.length))
+
   for (const [name, value] of Object.entries({ ip: 'r(0) ip(10.0.0.2) ', join_count: 1, status: 'joined' })) {
     map.change({ [`runtime.members.2.${name}`]: value })
     await sleep(0)
     assert.is((await liveConfig({ map, ...runtimeMembers })).value.length, 1)
   }
+
   map.change({ 'runtime.members.2.config_version': 0n })
   await sleep(0)
+
   assert.equal([reported, problems], [[2], []])
   assert.is(config.value[1]?.addresses[0], '10.0.0.2')
 })
 
 test('with an empty map, there are no nodes, members or settings, and totem fails', async () => {
   const map = new MemoryMap()
+
   assert.equal((await liveConfig({ map, ...nodeList })).value, { nodes: [], local: undefined })
   assert.equal((await liveConfig({ map, ...runtimeMembers })).value, [])
   assert.is((await liveConfig({ map, ...quorum })).value.twoNode, undefined)
+
   const error = await liveConfig({ map, ...totem }).catch((thrown: unknown) => thrown)
   assert.equal(
     (error as ConfigError).problems.map(({ key }) => key),
@@ -119,8 +132,10 @@ test('a wrong value is reported with its key', async () => {
   const problems: ConfigProblem[] = []
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
   const config = await liveConfig({ map, ...nodeList, invalid })
+
   map.change({ 'nodelist.node.1.nodeid': 'two', 'nodelist.node.0.quorum_votes': -1 })
   await sleep(0)
+
   assert.equal(
     problems.map(({ key, reason }) => [key, reason]),
     [
@@ -141,7 +156,9 @@ test('a value in the place of a section is reported', async () => {
   for (const key of ['nodelist.node.0', 'nodelist.node']) {
     const problems: ConfigProblem[] = []
     const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
+
     await liveConfig({ map: new MemoryMap({ [key]: 5 }), ...nodeList, invalid })
+
     assert.equal(
       problems.map((problem) => [problem.key, problem.reason]),
       [[key, 'expected a section, as further keys or as JSON']],

@@ -40,6 +40,7 @@ class Node {
 
   constructor(nodeid: number) {
     this.self = members[nodeid - 1] as Member
+
     this.channel = new DirectChannel({
       self: this.self,
       messageBytesMax,
@@ -49,6 +50,7 @@ class Node {
         else this.connected = event.members.map((member) => member.nodeid)
       },
     })
+
     opened.push(this.channel)
   }
 
@@ -82,9 +84,11 @@ function authenticates(socket: Socket): Promise<boolean> {
 
 test('messages of any allowed size arrive in both directions, also if one member cannot listen', async () => {
   for (const hosts of [['127.0.0.1'], []]) {
-    const [a, b] = [await Node.open(1, hosts), await Node.open(2)]
+    const a = await Node.open(1, hosts)
+    const b = await Node.open(2)
     await introduce(a, b)
     const messages = [0, 1, 16_380, messageBytesMax, 0, 30].map((length) => randomBytes(length))
+
     for (const [from, to] of [
       [a, b],
       [b, a],
@@ -97,12 +101,16 @@ test('messages of any allowed size arrive in both directions, also if one member
 })
 
 test('a connection closes when the peer leaves the view, and late announcements are ignored', async () => {
-  const [a, b] = [await Node.open(1), await Node.open(2)]
+  const a = await Node.open(1)
+  const b = await Node.open(2)
+
   await introduce(a, b)
   a.channel.handleView(members)
   equal(a.connected, [2])
+
   b.channel.handleView([b.self])
   equal(b.connected, [])
+
   await waitUntil(() => a.connected.length === 0)
   const keys = new KeyPair()
   b.channel.handleAnnouncement(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
@@ -112,15 +120,18 @@ test('a connection closes when the peer leaves the view, and late announcements 
 
 test('a client needs the private key of the member that it names', async () => {
   const server = await Node.open(3)
-  const [first, second] = [new KeyPair(), new KeyPair()]
+  const first = new KeyPair()
+  const second = new KeyPair()
   const announce = (member: number, { publicKey }: KeyPair): void =>
     server.channel.handleAnnouncement(members[member] as Member, { publicKey, endpoints: [server.endpoint] })
   const tryAs = (identity: string, keys: KeyPair, client = identity): Promise<boolean> =>
     authenticates(
       dial(server.endpoint, identity, keys.derivePsk(server.announcement.publicKey, client, '3:7') as Buffer),
     )
+
   announce(0, first)
   announce(1, second)
+
   equal(
     [await tryAs('1:7', second), await tryAs('1:7', second, '2:7'), await tryAs('9:7', first)],
     [false, false, false],
@@ -130,11 +141,14 @@ test('a client needs the private key of the member that it names', async () => {
 })
 
 test("a member that announces another one's key and port does not get that member's connection", async () => {
-  const [client, server] = [new KeyPair(), await Node.open(3)]
+  const client = new KeyPair()
+  const server = await Node.open(3)
+
   server.channel.handleAnnouncement(members[0] as Member, {
     publicKey: client.publicKey,
     endpoints: [server.endpoint],
   })
+
   const pskForImpostor = client.derivePsk(server.announcement.publicKey, '1:7', '2:7') as Buffer
   is(await authenticates(dial(server.endpoint, '1:7', pskForImpostor)), false)
 })
@@ -143,29 +157,37 @@ test('a server that presents a certificate instead of the PSK is rejected', asyn
   const request = 'req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout -'
   const pem = execFileSync('openssl', request.split(' '), { stdio: 'pipe' })
   const server = createServer({ key: pem, cert: pem })
+
   opened.push(server)
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const { port } = server.address() as AddressInfo
   is(await authenticates(dial({ host: '127.0.0.1', port }, '1:7', randomBytes(32))), false)
 })
 
 test('a flood of silent connections is bounded, and displaces no handshake of another host', async () => {
-  const [a, b] = [await Node.open(1), await Node.open(2)]
+  const a = await Node.open(1)
+  const b = await Node.open(2)
   const bystander = connect(b.endpoint)
+
   await once(bystander, 'connect')
   const order: Socket[] = []
   const flood = Array.from({ length: 100 }, () => connect({ ...b.endpoint, localAddress: '127.0.0.2' }))
   for (const socket of [bystander, ...flood]) void closed(socket).then(() => order.push(socket))
   await waitUntil(() => order.length >= 37)
+
   // The bystander is the oldest connection, so the timeout would close it first.
   ok(order[0] !== bystander)
+
   await introduce(a, b)
 })
 
 test('invalid keys and announcements are ignored', async () => {
   const node = await Node.open(1)
+
   const lowOrder = Buffer.alloc(32).toString('base64url')
   for (const publicKey of ['', '?', lowOrder]) is(new KeyPair().derivePsk(publicKey, '1:7', '2:7'), undefined)
+
   const decode = (...endpoints: Endpoint[]) =>
     decodeFrame(encodeAnnouncement({ ...node.announcement, endpoints }))
   const endpoints = Array(8).fill({ host: 'fd00:1111:2222:3333:4444:5555:6666:7777', port: 65_535 })
@@ -197,7 +219,9 @@ test('the send queue is bounded in bytes and in messages', () => {
   ] as const) {
     const connection = new Connection(stuckSocket(), messageBytesMax, () => {})
     const bytes = new Uint8Array(length)
+
     for (let i = 0; i < 2 * count; i++) connection.send(bytes)
+
     is(connection.socket.writableLength, count * (4 + length))
   }
 })
@@ -205,10 +229,13 @@ test('the send queue is bounded in bytes and in messages', () => {
 test('frames may be split anywhere, and one that is too long closes the connection', () => {
   const received: string[] = []
   const { socket } = new Connection(new Socket(), 2, (bytes) => received.push(`${bytes}`))
+
   for (const byte of Buffer.from('020000006162ffffffff000000000100000063', 'hex')) {
     socket.emit('data', Buffer.of(byte))
   }
+
   equal([received, socket.destroyed], [['ab', '', 'c'], false])
+
   socket.emit('data', Buffer.from('03000000616263', 'hex'))
   equal([received.length, socket.destroyed], [3, true])
 })
@@ -216,16 +243,20 @@ test('frames may be split anywhere, and one that is too long closes the connecti
 test('a member stays on the first link if the peer rejects it, because its announcement is late', async () => {
   const dialed: number[] = []
   const endpoints: Endpoint[] = []
+
   for (const link of [0, 1]) {
     const server = createServer({}).on('connection', () => dialed.push(link))
     opened.push(server)
     await once(server.listen(0, '127.0.0.1'), 'listening')
     endpoints.push({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
   }
+
   const { channel } = await Node.open(1)
   channel.handleAnnouncement(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
+
   // A link that keeps failing is given up nevertheless.
   await waitUntil(() => dialed.includes(1))
+
   equal(dialed.slice(0, 4), [0, 0, 0, 0])
 })
 

@@ -13,16 +13,19 @@ test('a guard that starts only after its parent has died still finds the child b
   const mark = randomUUID()
   const child = spawn('cat', { env: { PATH: process.env['PATH'], QUORATE_LEASE: mark } })
   const exit = once(child, 'exit')
+
   // The parent has died before it could send the process id of the child.
   const input = `+ 0 ${mark} ${process.hrtime.bigint() + 3_600_000_000_000n}\n`
   spawnSync('perl', ['-e', guardProgram(deadParent, systemCalls as SystemCalls)], { input })
   child.stdin.destroy()
+
   equal(await exit, [null, 'SIGKILL'])
 })
 
 /** Starts a script with a new mark. It prints a line when it is ready. All its processes share its stdout. */
 async function startMarked(script: string) {
   const mark = randomUUID()
+
   // The mark comes last in an environment that is longer than Perl's buffer.
   const env = { PATH: process.env['PATH'], FILLER: 'x'.repeat(20_000), QUORATE_LEASE: mark }
   const child = spawn('sh', ['-c', script], { env, detached: true })
@@ -53,6 +56,7 @@ for (const [cause, activity] of [
     const input = started.map(({ mark }) => lines[cause](mark)).join('')
     const listRunning = () => started.filter(({ child }) => !child.stdout.closed)
     spawnSync('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], { input })
+
     try {
       await waitUntil(() => listRunning().length === 0)
     } finally {

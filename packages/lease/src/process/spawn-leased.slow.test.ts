@@ -46,6 +46,7 @@ const guardsOf = ({ pid }: ChildProcess): number[] =>
 for (const way of ['is paused', 'has a blocked event loop']) {
   test(`a child ends before its extended lease expires if its parent ${way}`, async () => {
     const { parent, beats } = startParent()
+
     await waitUntil(() => beats.length > 0)
     const first = BigInt((await extend(parent, 3_000)).endNs)
     const { pid, endNs } = await extend(parent, 6_000)
@@ -55,6 +56,7 @@ for (const way of ['is paused', 'has a blocked event loop']) {
     await waitUntil(() => hasEnded(pid))
     parent.kill('SIGKILL')
     await once(parent, 'close')
+
     ok((beats.at(-1) as bigint) < BigInt(endNs), `${beats.at(-1)} < ${endNs}`)
   })
 }
@@ -70,15 +72,18 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test(`a guard that receives ${signal} is replaced`, async () => {
     const { parent } = startParent()
     const { pid } = await extend(parent, hourMs)
+
     // `guardsOf` finds a guard by its name, which it gets shortly after its start.
     await waitUntil(() => guardsOf(parent).length > 0)
     const [first] = guardsOf(parent) as [number]
     process.kill(first, signal)
     await waitUntil(() => guardsOf(parent).some((each) => each !== first))
+
     // Once the parent answers, it has also told the new guard about the child.
     await extend(parent, hourMs)
     parent.kill('SIGKILL')
     await waitUntil(() => hasEnded(pid))
+
     ok(hasEnded(first))
   })
 }
@@ -100,6 +105,7 @@ test('a guard that continues after SIGSTOP reads the new leases before it ends a
   const child = spawn('sleep', ['1000'], { detached: true })
   const first = fromNow(3_000)
   const guard = await startGuard(`= -${child.pid} ${randomUUID()} ${first}`)
+
   guard.kill('SIGSTOP')
   guard.stdin.write('=\n')
   await waitUntil(() => process.hrtime.bigint() > first)
@@ -107,21 +113,28 @@ test('a guard that continues after SIGSTOP reads the new leases before it ends a
   await once(guard.stdout, 'data')
   guard.stdin.end()
   await once(guard, 'exit')
+
   is(hasEnded(child.pid as number), false)
+
   child.kill()
 })
 
 test('a guard ends a child even if the parent was paused before it could send the process id of the child', async () => {
-  const [mark, other] = [randomUUID(), randomUUID()]
+  const mark = randomUUID()
+  const other = randomUUID()
   const start = (lease: string): ChildProcess =>
     spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: lease } })
-  const [child, bystander] = [start(mark), start(other)]
+  const child = start(mark)
+  const bystander = start(other)
   const ended = once(child, 'exit')
+
   const guard = await startGuard(`= 0 ${mark} ${fromNow(0)}`)
   equal(await ended, [null, 'SIGKILL'])
+
   guard.stdin.end()
   await once(guard, 'exit')
   is(hasEnded(bystander.pid as number), false)
+
   bystander.kill()
 })
 
@@ -135,7 +148,9 @@ test('if a guard reads several signals together, it sends all of them', async ()
     const child = spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: mark } })
     const ended = once(child, 'exit')
     const guard = await startGuard(...signals.map((signal) => `${signal} ${process.pid} ${mark}`))
+
     guard.stdin.end()
+
     equal(await ended, [null, 'SIGTERM'])
   }
 })
@@ -165,11 +180,14 @@ for (const detached of [true, false]) {
     const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', deaf], { lease, killAfterMs: 300, detached })
     const pid = Number(await firstLine(child))
     const ended = once(child, 'exit')
+
     lose()
     // The outer shell obeys SIGTERM.
     equal(await ended, [null, 'SIGTERM'])
+
     await waitUntil(() => hasEnded(pid))
     is(hasEnded(bystander.pid as number), false)
+
     bystander.kill()
   })
 
@@ -178,9 +196,11 @@ for (const detached of [true, false]) {
     const script = 'sleep 1000 & echo $!; wait'
     const child = spawnLeased('sh', ['-c', script], { lease, detached })
     const pid = Number(await firstLine(child))
+
     const ended = once(child, 'exit')
     is(child.kill(), true)
     equal(await ended, [null, 'SIGTERM'])
+
     await waitUntil(() => hasEnded(pid))
     is(child.kill(), false)
   })
@@ -200,11 +220,14 @@ test('the commands of a shell can clean up after the shell has ended', async () 
   const hold = (ended: Promise<unknown>) => held.push(ended)
   const job = "trap 'sleep 0.2; echo cleaned; exit' TERM; echo; while :; do sleep 0.01; done"
   const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', job], { lease: { ...lease, waitUntil: hold } })
+
   await firstLine(child)
   const cleaned = firstLine(child)
   lose()
+
   equal(await once(child, 'exit'), [null, 'SIGTERM'])
   is(await cleaned, 'cleaned')
+
   await Promise.all(held)
 })
 
@@ -212,6 +235,7 @@ test('a zombie in the process group of an ended child does not hold the lease', 
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
   const hold = (ended: Promise<unknown>) => held.push(ended)
+
   // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and ends there. The
   // first fork never calls wait(2), so this child stays a zombie.
   const script = `my $group = $$; $| = 1;
@@ -221,6 +245,7 @@ test('a zombie in the process group of an ended child does not hold the lease', 
       select undef, undef, undef, 0.2; print "$$\\n";
     }
     sleep 1000`
+
   const child = spawnLeased('perl', ['-e', script], { lease: { ...lease, waitUntil: hold } })
   const pid = Number(await firstLine(child))
   lose()
@@ -232,15 +257,19 @@ test('a child that ignores SIGTERM receives SIGKILL', async () => {
   const { lease, lose } = openLease()
   const script = `trap '' TERM; echo; while :; do sleep 0.1; done`
   const child = spawnLeased('sh', ['-c', script], { lease, killAfterMs: 100 })
+
   await firstLine(child)
   lose()
+
   equal(await once(child, 'exit'), [null, 'SIGKILL'])
 })
 
 test('a child receives SIGTERM even if killAfterMs is infinite', async () => {
   const { lease, lose } = openLease()
   const child = spawnLeased('sleep', ['1000'], { lease, killAfterMs: Infinity })
+
   lose()
+
   equal(await once(child, 'exit'), [null, 'SIGTERM'])
 })
 
@@ -249,21 +278,26 @@ test('if a child ends by itself, the processes that it has started keep running'
   const child = spawnLeased('sh', ['-c', 'sleep 1000 > /dev/null 2>&1 & echo $!'], { lease })
   const closed = once(child, 'close')
   const pid = Number(await firstLine(child))
+
   await closed
   lose()
   const next = openLease()
   const other = spawnLeased('sleep', ['1000'], { lease: next.lease })
   next.lose()
   await once(other, 'exit')
+
   is(hasEnded(pid), false)
+
   process.kill(pid)
 })
 
 test('a command that cannot be started causes the same error event as with spawn', async () => {
   const { lease } = openLease()
+
   // A bare name would give EACCES if a folder in PATH is unreadable.
   const child = spawnLeased('./nosuch', [], { lease })
   const [error] = await once(child, 'error')
+
   equal([error.code, error.syscall], ['ENOENT', 'spawn ./nosuch'])
 })
 
@@ -272,6 +306,7 @@ const throwsCode = (run: () => unknown, code: string): void =>
 
 test('nothing is started without a lease, or without a guard', async () => {
   const { lease, lose } = openLease()
+
   throwsCode(
     () => spawnLeased('true', [], { lease: { ...lease, expiresAtNs: () => fromNow(0) } }),
     'lease-expired',
@@ -280,8 +315,10 @@ test('nothing is started without a lease, or without a guard', async () => {
     () => spawnLeased('true', [], { lease, killAfterMs: -1 }),
     /killAfterMs must be at least 0 \(got -1\)/,
   )
+
   lose()
   throws(() => spawnLeased('true', [], { lease }), /^lost$/)
+
   const parent = fork(program, { silent: true, env: { ...process.env, PATH: '/nowhere' } })
   let errors = ''
   parent.stderr?.on('data', (data) => {

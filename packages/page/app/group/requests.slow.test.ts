@@ -25,6 +25,7 @@ const stream =
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`event: item\ndata: "${data}"\n\n`)
 
 const servers: Server[] = []
+
 test.after.each(() => {
   for (const server of servers.splice(0)) server.close().closeAllConnections()
 })
@@ -42,15 +43,19 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
       if ('quorate-client' in headers) {
         keys.push(`${headers['quorate-client']} ${headers['quorate-sequence']}`)
       }
+
       asked.push(`${name}${url}`)
       const respond = left.length > 1 ? left.shift() : left[0]
       respond?.(response)
     })
+
     servers.push(server)
     await once(server.listen(0, '127.0.0.1'), 'listening')
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   }
-  const [a, b] = [await start('a'), await start('b')]
+
+  const a = await start('a')
+  const b = await start('b')
   const requests = new Requests(a, null)
   requests.setFallbacks([b])
   return { requests, asked, keys, a, b }
@@ -88,7 +93,9 @@ function followUntil(
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
   for (const failing of [dead, refuse(503, 'no-quorum')]) {
     const { requests, asked, b } = await stage({ a: [failing], b: [ok({ value: 1 })] })
+
     equal(await get(requests), { value: 1 })
+
     await get(requests)
     equal(asked, ['a/queries/store/get', 'b/queries/store/get', 'b/queries/store/get'])
     is(requests.url.value, b)
@@ -107,48 +114,61 @@ test('a command without an answer is sent to the next node, with the same sequen
 
 test('a command is in doubt only if no node can tell its outcome', async () => {
   const forbidden = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+
   is((await failureOf(put(forbidden.requests))).message, 'unauthorized!')
+
   const { requests } = await stage({ a: [time, dead], b: [refuse(401, 'unauthorized')] })
   match((await failureOf(put(requests))).message, /may have been made/)
 })
 
 test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {
   const { requests, a } = await stage({ a: [refuse(503, 'no-quorum')], b: [dead] })
+
   const { message, cause } = await failureOf(get(requests))
   equal([message, requests.url.value], ['no-quorum!', a])
   instance(cause, ServiceError)
+
   const allDead = await stage({ a: [dead], b: [dead] })
   is((await failureOf(get(allDead.requests))).message, 'No node responds.')
 })
 
 test('all streams move to another node when a request finds that their node has failed', async () => {
   const { requests } = await stage({ a: [stream('from a'), dead], b: [ok({}), stream('from b')] })
+
   const calls = await followUntil('from b', requests, () => get(requests))
+
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 
 test('a stream can move to a node that the page has learned of after its start', async () => {
   const { requests, b } = await stage({ a: [stream('from a'), dead], b: [stream('from b')] })
+
   requests.setFallbacks([])
   const calls = await followUntil('from b', requests, () => requests.setFallbacks([b]))
+
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 
 test('a stream without events only restarts', async () => {
   const empty: Responder = (response) =>
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
+
   const { requests } = await stage({ a: [empty], b: [stream('from b')] })
+
   equal(await followUntil('from b', requests), ['open', 'from b'])
 })
 
 test('if the nodes have too many streams, the stream is opened later', async () => {
   const full = refuse(429, 'too-many-streams')
+
   const { requests } = await stage({ a: [full, full, stream('later')], b: [dead] })
+
   equal(await followUntil('later', requests), ['open', 'later'])
 })
 
 test('a stream reports that it is rejected for lack of a valid token', async () => {
   const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+
   const error = await new Promise<ServiceError>((resolve) => {
     const end = follow(requests, ({ error }) => {
       if (error === undefined) return
@@ -156,6 +176,7 @@ test('a stream reports that it is rejected for lack of a valid token', async () 
       resolve(error)
     })
   })
+
   equal([error.code, asked.length], ['unauthorized', 1])
 })
 
@@ -167,7 +188,9 @@ test('without a majority, a query returns the last state that the node knew', as
 
 test('a setting of one node does not fail over, and needs no cluster time', async () => {
   const { requests, asked, a } = await stage({ a: [dead, ok({})], b: [ok({})] })
+
   await requests.submit(({ admin }) => admin.submit.unsetSetting({ name: 'x', node: 1 }), a)
+
   equal(asked, ['a/commands/admin/unsetSetting', 'a/commands/admin/unsetSetting'])
 })
 

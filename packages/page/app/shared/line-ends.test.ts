@@ -16,7 +16,9 @@ test('a new line ends like all others', () => {
 
 test('after any edit, the field shows what was typed', () => {
   const texts = ['']
+
   for (const text of texts) if (text.length < 4) texts.push(...['a', '\r', '\n'].map((end) => text + end))
+
   for (const text of texts) {
     for (const shown of texts.map(withLineFeeds)) is(withLineFeeds(applyEdit(text, shown)), shown)
   }

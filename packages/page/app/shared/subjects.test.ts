@@ -36,6 +36,7 @@ test('each problem has a link, unless the page has no place for it', () => {
       `${kind}-nearly-full`,
     ]),
   ]
+
   const ofNode =
     /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|silent|slow-.*|tls-failed|wrong-clock)$/
   const unlinked = codes.filter((code) => {
@@ -45,8 +46,10 @@ test('each problem has a link, unless the page has no place for it', () => {
       node: ofNode.test(code) ? 1 : null,
       ...(kind && { subject: { kind: `${kind}s`, name: 'a' } }),
     }
+
     return findProblemSubjects(problem).length === 0
   })
+
   equal(unlinked, ['check-failed', 'credential-expiring', 'ok'])
 })
 
@@ -66,6 +69,7 @@ test('each kind of event has a link', () => {
     voters: [{}, 'overview/nodes'],
     warning: [{}, 'overview/1'],
   }
+
   equal(findAll(sources, /kind: '([\w-]+)',\s*level|(?<!\w\.)\binfo\('([\w-]+)',/g), Object.keys(samples))
   for (const [kind, [facts, paths]] of Object.entries(samples)) {
     equal(toPaths(findEventSubjects({ kind, facts }, 1)), paths)

@@ -29,6 +29,7 @@ await folder.runGroup('-small', { limits: smallLog }, (replicas) => note(replica
 async function whole(stored: Stored): Promise<unknown> {
   const chunks: Uint8Array[] = []
   for await (const chunk of stored.snapshot?.chunks ?? []) chunks.push(chunk)
+
   return {
     ...stored,
     snapshot: stored.snapshot && { ...stored.snapshot, chunks: Buffer.concat(chunks) },
@@ -40,32 +41,41 @@ for (const suffix of ['', '-small']) {
   test(`a backup ${suffix === '' ? 'without' : 'with'} a snapshot contains what was stored`, async () => {
     const source = await openStored(folder.storage(1, suffix))
     const summary = await writeBackup(file(`whole${suffix}`), encodeBackup(source.stored))
+
     const backup = await openBackup(summary.file)
+
     equal(await whole(backup.stored), await whole(source.stored))
     is(source.stored.snapshot === null, suffix === '')
     is(backup.digest, summary.digest)
     equal([backup.diskBytes, summary.bytes], [readFileSync(summary.file).length, backup.diskBytes])
+
     await Promise.all([source.close(), backup.close()])
   })
 }
 
 test('a backup ends with the SHA-256 of the bytes before', () => {
   const bytes = readFileSync(file('whole'))
+
   const digest = createHash('sha256').update(bytes.subarray(0, -digestBytes)).digest()
+
   ok(digest.equals(bytes.subarray(-digestBytes)))
 })
 
 test('a backup of a running replica contains everything that was confirmed', async () => {
   const { stored, close } = await openBackup(file('online'))
+
   const { state } = await stateAtEnd(ledger, stored)
+
   equal((state as { words: unknown }).words, ['a0', 'a1', 'a2', 'a3', 'a4', 'a5'])
   equal(stored.entries, [])
+
   await close()
 })
 
 test('commands continue while a backup is written', async () => {
   await folder.runGroup('-busy', { limits: { chunkBytesMax: 1024 } }, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
+
     await Promise.all(Array.from({ length: 500 }, (_, i) => replica.submit.note(`before ${i}`)))
     const backup = backUp(replica, file('busy'))
     let during = 0
@@ -74,14 +84,18 @@ test('commands continue while a backup is written', async () => {
       isOver = true
     })
     while (!isOver) await replica.submit.note(`during ${during++}`)
+
     ok(during > 2, `${during} commands`)
   })
+
   const { stored, close } = await openBackup(file('busy'))
   const { words } = (await stateAtEnd(ledger, stored)).state as { words: string[] }
+
   equal(
     words.slice(0, 500),
     Array.from({ length: 500 }, (_, i) => `before ${i}`),
   )
+
   await close()
 })
 
@@ -89,6 +103,7 @@ test('commands that are applied while a backup is being written are not in it', 
   let appliedAtRead = 0
   await folder.runGroup('-later', {}, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
+
     const late: Pick<Replica['admin'], 'capture'> = {
       async capture(call) {
         const stored = await replica.admin.capture(call)
@@ -97,6 +112,7 @@ test('commands that are applied while a backup is being written are not in it', 
         return stored
       },
     }
+
     is((await backUp({ admin: late } as Replica, file('later'))).index, appliedAtRead)
     ok(replica.status.applied > appliedAtRead)
   })
@@ -109,6 +125,7 @@ test('without a quorum no backup is written, since the other nodes may have conf
     const error = await backUp(first as NonNullable<typeof first>, file('alone')).catch(
       (thrown: unknown) => thrown,
     )
+
     is((error as QuorateError).code, 'NoQuorum')
     ok(!existsSync(file('alone')))
   })
@@ -116,16 +133,20 @@ test('without a quorum no backup is written, since the other nodes may have conf
 
 test('a backup can end at an earlier index', async () => {
   const { stored, close } = await openBackup(file('whole'))
+
   await writeBackup(file('cut'), encodeBackup(upTo(stored, 4)))
   const cut = await openBackup(file('cut'))
+
   equal(cut.stored.entries, stored.entries.slice(0, 4))
   equal([cut.stored.record.commit, cut.stored.record.certain], [4, 4])
+
   await Promise.all([close(), cut.close()])
 })
 
 async function refused(bytes: Uint8Array, code: QuorateErrorCode, words: RegExp): Promise<void> {
   writeFileSync(file('damaged'), bytes)
   const error = await openBackup(file('damaged')).catch((thrown: unknown) => thrown)
+
   instance(error, QuorateError, 'openBackup must refuse this file.')
   is((error as QuorateError).code, code, (error as QuorateError).message)
   match((error as QuorateError).message, words)
@@ -135,9 +156,11 @@ test('any changed bit is detected', async () => {
   const good = readFileSync(file('whole-small'))
   for (let at = 0; at < good.length; at++) {
     const bytes = Buffer.from(good)
+
     bytes[at] = (bytes[at] as number) ^ (1 << (at % 8))
     writeFileSync(file('damaged'), bytes)
     const error = await openBackup(file('damaged')).catch((thrown: unknown) => thrown)
+
     instance(error, QuorateError, `The changed byte at ${at} was not detected.`)
     match((error as QuorateError).code, /^(Malformed|VersionTooNew)$/)
   }
@@ -162,11 +185,13 @@ test('other files, and backups with a newer format, are refused', async () => {
   newer[19] = 2
   await refused(newer, 'VersionTooNew', /has format 2, and this build reads formats up to 1\. Use a newer/)
   const none = await openBackup(file('none')).catch((thrown: Error) => thrown)
+
   match(String(none), /cannot be read: ENOENT/)
 })
 
 test('if the disk fails while a backup is read, the error names the file', async () => {
   const { open } = fsPromises
+
   fsPromises.open = async (...all) => {
     const handle = await open(...all)
     handle.read = async () => {
@@ -174,10 +199,12 @@ test('if the disk fails while a backup is read, the error names the file', async
     }
     return handle
   }
+
   syncBuiltinESMExports()
   const error = await openBackup(file('whole')).catch((thrown: unknown) => thrown)
   fsPromises.open = open
   syncBuiltinESMExports()
+
   is((error as QuorateError).code, 'StorageFailed')
   match(String(error), /whole\.backup cannot be read: EIO/)
 })
@@ -201,41 +228,52 @@ test('entries that do not match their chain are detected, even if the digest is 
 test('an existing file is not overwritten', async () => {
   const before = readFileSync(file('whole'))
   const { stored, close } = await openBackup(file('cut'))
+
   const error = await writeBackup(file('whole'), encodeBackup(stored)).catch((thrown: unknown) => thrown)
+
   match(String(error), /exists and would be overwritten\. Choose another name/)
   ok(readFileSync(file('whole')).equals(before))
+
   await close()
 })
 
 test('if two backups are written to one name at once, one fails and the other is complete', async () => {
   const { stored, close } = await openBackup(file('whole'))
+
   const both = await Promise.allSettled(
     [1, 2].map(() => writeBackup(file('contested'), encodeBackup(stored))),
   )
+
   equal(both.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
   match(String(both.find((each) => each.status === 'rejected')?.reason), /contested.backup exists/)
   ok(readFileSync(file('contested')).equals(readFileSync(file('whole'))))
+
   await close()
 })
 
 test('a backup that fails or is cancelled leaves nothing', async () => {
   const path = folder.file('empty')
+
   mkdirSync(path)
   const { stored, close } = await openBackup(file('whole-small'))
+
   const broken = { ...(stored.snapshot as NonNullable<Stored['snapshot']>), chunks: failing() }
   const reasons = [
     writeBackup(`${path}/a`, encodeBackup({ ...stored, snapshot: broken })),
     writeBackup(`${path}/b`, encodeBackup(stored), { signal: AbortSignal.abort(new Error('ended')) }),
     writeBackup(`${path}/no/c`, encodeBackup(stored)),
   ].map((each) => each.catch(String))
+
   equal((await Promise.all(reasons)).slice(0, 2), ['Error: broken', 'Error: ended'])
   match(String(await reasons[2]), /c could not be written: ENOENT.*No file was left/)
   equal(readdirSync(path), [])
+
   await close()
 })
 
 test('bytes that are not a complete backup leave no file', async () => {
   const path = folder.file('incomplete')
+
   mkdirSync(path)
   const bytes = readFileSync(file('whole-small'))
   const changed = Buffer.from(bytes).fill(0, 100, 110)
@@ -244,12 +282,14 @@ test('bytes that are not a complete backup leave no file', async () => {
     const error = await writeBackup(`${path}/a`, Readable.from([each])).catch((thrown) => thrown)
     is(error.code, 'Malformed')
   }
+
   equal(readdirSync(path), [])
 })
 
 test('a backup fails, but keeps the finished file, if its folder cannot be synced', async () => {
   const { stored, close } = await openBackup(file('whole'))
   const { open } = fsPromises
+
   fsPromises.open = async (path, ...all) => {
     if (path === folder.path) throw new Error('EACCES')
     return open(path, ...all)
@@ -258,7 +298,9 @@ test('a backup fails, but keeps the finished file, if its folder cannot be synce
   const error = await writeBackup(file('unsynced'), encodeBackup(stored)).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
+
   match(String(error), /unsynced.backup is complete, but .*: EACCES/)
+
   await (await openBackup(file('unsynced'))).close()
   await close()
 })
@@ -266,15 +308,19 @@ test('a backup fails, but keeps the finished file, if its folder cannot be synce
 test('a backup keeps the finished file if the first attempt to remove its temporary file fails', async () => {
   const { stored, close } = await openBackup(file('whole'))
   const { rm } = fsPromises
+
   fsPromises.rm = async () => {
     fsPromises.rm = rm
     syncBuiltinESMExports()
     throw new Error('EIO')
   }
+
   syncBuiltinESMExports()
   const error = await writeBackup(file('unremoved'), encodeBackup(stored)).catch(String)
+
   match(String(error), /unremoved.backup is complete, but .*: EIO/)
   ok(existsSync(file('unremoved')))
+
   await close()
 })
 

@@ -52,15 +52,20 @@ const applied = (state: unknown): readonly string[] => (state as { readonly word
 /** Runs a restored group, restarts it, and checks that every command has been applied exactly once. */
 async function continues(suffix: string, options: GroupOptions, all: readonly string[]): Promise<void> {
   const { voters = [1, 2, 3] } = options
+
   await folder.runGroup(suffix, options, async (replicas) => {
     const [first] = replicas as [(typeof replicas)[0]]
+
     equal(await first.read(applied), all)
+
     await note(replicas, 'b', 5)
     for (const replica of replicas) equal(await replica.read(applied), [...all, ...words('b', 5)])
   })
+
   await folder.runGroup(suffix, options, async (replicas) => {
     if (voters.length > 2 && options.policy !== 'votequorum') await replicas.pop()?.close()
     await note(replicas, 'c', 5)
+
     const expected = [...all, ...words('b', 5), ...words('c', 5)]
     for (const replica of replicas) {
       equal((await replica.read(applied)).filter(isOfCommand), expected.filter(isOfCommand))
@@ -86,24 +91,26 @@ for (const [name, suffix, voters, policy] of cases) {
 }
 
 test('the sessions of the old group have ended', async () => {
-  const [before, after] = [
-    await openStored(folder.storage(1, '-small')),
-    await openStored(folder.storage(1, '-snapshot-and-log')),
-  ]
+  const before = await openStored(folder.storage(1, '-small'))
+  const after = await openStored(folder.storage(1, '-snapshot-and-log'))
   const replicated = new ReplicatedState(ledger)
   const decoder = new ChunkDecoder()
+
   for await (const chunk of after.stored.snapshot?.chunks ?? []) decoder.add(chunk)
   replicated.restoreFrom(decoder)
   const haveSessions = ({ stored }: OpenStored): boolean[] =>
     stored.record.epoch.participants.map(({ incarnation }) => replicated.session(incarnation) > 0)
   // The snapshot still has the sessions of the old group. The entries of the new group end them.
   equal(haveSessions(before), [true, true, true])
+
   const { start, entries } = after.stored
   for (const { body } of entries.slice(replicated.index - start.index)) {
     replicated.apply(replicated.index + 1, body, 0 as Incarnation)
   }
+
   equal(haveSessions(before), [false, false, false])
   equal(new Set(haveSessions(after)), new Set([true]))
+
   await Promise.all([before.close(), after.close()])
 })
 
@@ -122,10 +129,13 @@ test('a snapshot without a log can be restored', async () => {
     const at = { index, chain: entries.at(-1)?.chain ?? start.chain }
     return { ...stored, snapshot, start: at, entries: [] }
   })
+
   const before = await openStored(folder.storage(1, '-alone'))
   const { state } = await stateAtEnd(ledger, before.stored)
   await before.close()
+
   equal(before.stored.entries, [])
+
   await continues('-alone', {}, applied(state))
 })
 
@@ -134,8 +144,10 @@ test('a group can be restored to an earlier index', async () => {
   const source = await openStored(folder.storage(1, '-cut'))
   const expected = applied((await stateAtEnd(ledger, source.stored)).state).filter(isOfCommand)
   await source.close()
+
   equal(expected, all.slice(0, expected.length))
   ok(expected.length < 10 && expected.length > 5)
+
   await folder.runGroup('-cut', {}, async ([first]) => {
     equal((await first?.read(applied))?.filter(isOfCommand), expected)
   })
@@ -151,11 +163,13 @@ test('the new group waits for all voters, and reports which ones are missing', a
     return members.length === 2 && obstacle?.reason === 'no-quorum' && `${obstacle.missing}` === '3'
   })
   for (const each of early) ok(!each.status.primary)
+
   folder.warnings.length = 0
   const last = await folder.open(3, network, '-waits', {})
   await last.ready()
   equal(await last.read(applied), all)
   ok(folder.warnings.some((warning) => JSON.stringify(warning).includes('intact-minority')))
+
   await Promise.all([...early, last].map((each) => each.close()))
 })
 
@@ -164,17 +178,21 @@ test('a replica of the old group that meets the new group stops, and changes not
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const open = (nodeid: number, suffix: string) => folder.open(nodeid, network, suffix, { limits: smallLog })
   const replicas = await Promise.all([1, 2, 3].map((nodeid) => open(nodeid, '-new')))
+
   await Promise.all(replicas.map((each) => each.ready()))
   const away = replicas.pop()
   await away?.close()
   const stranger = await open(3, '-small')
   await waitUntil(() => stranger.status.ended !== null)
   match(stranger.status.ended?.message ?? '', 'another group of the same name')
+
   await note(replicas, 'b', 3)
   equal(await replicas[0]?.read(applied), [...all, ...words('b', 3)])
+
   await Promise.all([stranger, ...replicas].map((each) => each.close()))
   const source = await openStored(folder.storage(3, '-small'))
   ok(source.stored.record.group?.random !== record.group?.random)
+
   await source.close()
 })
 
@@ -187,7 +205,9 @@ test('two storages restored from the same backup do not form a group', async () 
   const outcomes = await Promise.all(
     replicas.map((each) => each.ready({ deadlineMs: 1500 }).then(String, String)),
   )
+
   for (const outcome of outcomes) match(outcome, /DeadlineExceeded|deadline/)
+
   await Promise.all(replicas.map((each) => each.close()))
 })
 
@@ -199,21 +219,28 @@ async function rejection(path: string, options: NewGroupOptions = {}): Promise<s
 
 test('restore overwrites nothing, and leaves nothing if it fails', async () => {
   match(await rejection(folder.storage(2)), /node-2 is not empty\. Choose another directory/)
+
   const path = folder.file('dir')
   mkdirSync(path)
   match(await rejection(path, { nodeid: 4 }), /not among the voters/)
   equal(readdirSync(path), [])
+
   const below = folder.file('file')
   writeFileSync(below, '')
   match(await rejection(below), /file is not a directory\. Choose another directory/)
   match(await rejection(`${below}/x`), /cannot be created/)
+
   for (const at of [path, folder.file('none')]) {
     const source = await openStored(folder.storage(1, '-small'))
     const { snapshot } = source.stored
+
     const broken = { ...source.stored, snapshot: snapshot && { ...snapshot, chunks: failing() } }
+
     is(await restore(broken, at, {}).catch(String), 'Error: broken')
+
     await source.close()
   }
+
   equal(readdirSync(path), [])
   ok(!existsSync(folder.file('none')))
 })
@@ -222,10 +249,12 @@ test('restore overwrites nothing, and leaves nothing if it fails', async () => {
 async function meanwhile(path: string, act: () => unknown): Promise<string> {
   const source = await openStored(folder.storage(1, '-small'))
   const { snapshot } = source.stored
+
   async function* chunks(): AsyncGenerator<Uint8Array> {
     await act()
     yield* snapshot?.chunks ?? []
   }
+
   const stored = { ...source.stored, snapshot: snapshot && { ...snapshot, chunks: chunks() } }
   const outcome = restore(stored, path, {}).then(() => 'restored', String)
   return outcome.finally(() => source.close())
@@ -235,12 +264,15 @@ test('a replica cannot open a directory whose restore is not finished', async ()
   const path = folder.file('begun')
   const open = (): Promise<unknown> => openStorage({ path }).then((each) => each.close())
   let outcome = ''
+
   const tryToOpen = async (): Promise<void> => {
     outcome = await open().then(() => 'opened', String)
   }
+
   is(await meanwhile(path, tryToOpen), 'restored')
   match(outcome, /unfinished-restore-\S+', which is not part of a data directory/)
   equal(readdirSync(path).sort(), ['lock', 'storage'])
+
   await open()
 })
 
@@ -248,10 +280,12 @@ test('files that another process creates in the directory during a restore are k
   for (const name of ['lock', 'storage']) {
     const path = folder.file(`taken-${name}`)
     const other = join(path, name, 'file')
+
     const createFile = () => {
       mkdirSync(join(path, name))
       writeFileSync(other, 'of another process')
     }
+
     match(await meanwhile(path, createFile), /is not empty\. Choose another directory/)
     is(readFileSync(other, 'utf8'), 'of another process')
     ok(!readdirSync(path).some((each) => each.startsWith('unfinished')))
@@ -267,10 +301,12 @@ test('a directory in use is also refused on XFS, where the rename fails with EEX
     fs.renameSync = rename
     syncBuiltinESMExports()
   }
+
   // Replace the rename only when the first chunk is written. Before that, `restore` must rename another
   // folder.
   const outcome = await meanwhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
   replaceRename(renameSync)
+
   match(outcome, /is not empty\. Choose another directory/)
 })
 
@@ -279,9 +315,12 @@ test('a restore can be cancelled while it writes the log, and leaves nothing', a
   const source = await openStored(folder.storage(1))
   const ending = new AbortController()
   const restoring = restore(source.stored, path, {}, { signal: ending.signal }).catch(String)
+
   ending.abort('ended')
+
   is(await restoring, 'ended')
   ok(!existsSync(path))
+
   await source.close()
 })
 
@@ -289,6 +328,7 @@ test('a restore leaves nothing if the directory cannot be synced', async () => {
   const path = folder.file('unsynced')
   const source = await openStored(folder.storage(1))
   const { open } = fsPromises
+
   fsPromises.open = async (file, ...all) => {
     if (file === path && `${readdirSync(path).sort()}` === 'lock,storage') throw new Error('EMFILE')
     return open(file, ...all)
@@ -297,8 +337,10 @@ test('a restore leaves nothing if the directory cannot be synced', async () => {
   const error = await restore(source.stored, path, {}).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
+
   match(String(error), /EMFILE/)
   ok(!existsSync(path))
+
   await source.close()
 })
 
@@ -306,6 +348,7 @@ test('a restore leaves nothing if only a part of the storage can be moved into p
   const path = folder.file('half-moved')
   const source = await openStored(folder.storage(1))
   const { renameSync } = fs
+
   fs.renameSync = (from, to) => {
     if (to === join(path, 'storage')) throw new Error('EIO')
     renameSync(from, to)
@@ -314,16 +357,21 @@ test('a restore leaves nothing if only a part of the storage can be moved into p
   const error = await restore(source.stored, path, {}).catch(String)
   fs.renameSync = renameSync
   syncBuiltinESMExports()
+
   match(String(error), /EIO/)
   ok(!existsSync(path))
+
   await source.close()
 })
 
 test('if two restores write to one directory at once, one succeeds and the other changes nothing', async () => {
   const path = folder.file('twice')
   const source = await openStored(folder.storage(1))
+
   const responses = await Promise.allSettled([1, 2].map(() => restore(source.stored, path, {})))
+
   equal(responses.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+
   await source.close()
   await (await openStored(path)).close()
 })

@@ -22,6 +22,7 @@ async function open(server: Server) {
     received: (frame) => events.emit('frame', frame),
     closed: (reason) => events.emit('closed', reason),
   })
+
   return {
     client,
     closed,
@@ -38,29 +39,36 @@ async function connect() {
   const accepted = once(new WebSocketServer({ server }), 'connection')
   const opened = await open(server)
   const [peer, { socket }] = (await accepted) as [WebSocket, IncomingMessage]
+
   peer.send('hello')
+
   is(await opened.next(), 'hello')
+
   return { ...opened, peer, socket }
 }
 
 test('messages of all three forms of length arrive in both directions', async () => {
   using ends = await connect()
+
   ends.peer.on('message', (bytes, binary) => ends.peer.send(bytes, { binary }))
   const messages = [0, 1, 125, 126, 127, 65_535, 65_536, 3_000_001].map(
     (bytes) => 'ä'.repeat(bytes / 2) + 'x'.repeat(bytes % 2),
   )
   for (const message of messages) ends.client.send(message)
+
   for (const message of messages) is((await ends.next()) === message, true, `${message.length} characters`)
 })
 
 test('fragments may split a character, and have control frames between them', async () => {
   using ends = await connect()
   const bytes = Buffer.from('aä')
+
   ends.peer.send(bytes.subarray(0, 2), { binary: false, fin: false })
   ends.peer.ping('are you there')
   ends.peer.pong('nobody asked')
   ends.peer.send('', { fin: false })
   ends.peer.send(bytes.subarray(2))
+
   is(`${(await once(ends.peer, 'pong'))[0]}`, 'are you there')
   is(await ends.next(), 'aä')
 })
@@ -68,6 +76,7 @@ test('fragments may split a character, and have control frames between them', as
 test('a frame may arrive byte by byte', async () => {
   using ends = await connect()
   const heads = { 1: [1], 256: [126, 1, 0], 65536: [127, 0, 0, 0, 0, 0, 1, 0, 0] }
+
   for (const [length, head] of Object.entries(heads)) {
     for (const byte of [0x89, 2, 0x61, 0x62, 0x81, ...head, 0x78]) {
       ends.socket.write(Uint8Array.of(byte))
@@ -80,8 +89,10 @@ test('a frame may arrive byte by byte', async () => {
 
 test('the last message arrives before a close frame, whose reason is reported', async () => {
   using ends = await connect()
+
   ends.peer.send('last')
   ends.peer.close(1001, 'the node stops')
+
   is(await ends.next(), 'last')
   match(await ends.closed, 'the node stops')
   is((await once(ends.peer, 'close'))[0], 1001)
@@ -89,7 +100,9 @@ test('the last message arrives before a close frame, whose reason is reported', 
 
 test('the client announces that it closes', async () => {
   using ends = await connect()
+
   ends.client.close()
+
   is((await once(ends.peer, 'close'))[0], 1000)
 })
 
@@ -128,7 +141,9 @@ for (const [name, [frames, code]] of Object.entries(lastFrames)) {
   test(`after ${name}, the client closes with ${code}, and delivers nothing`, async () => {
     using ends = await connect()
     const peerClosed = once(ends.peer, 'close')
+
     ends.socket.write(Buffer.from(`${frames} 81 01 78`.replaceAll(' ', ''), 'hex'))
+
     is(await Promise.race([ends.next(), ends.closed.then(() => null)]), null)
     is((await peerClosed)[0], code)
   })
@@ -137,6 +152,7 @@ for (const [name, [frames, code]] of Object.entries(lastFrames)) {
 test('a client that cannot send keeps only the last pong', async () => {
   using ends = await connect()
   const pongs: string[] = []
+
   ends.peer.on('pong', (data) => pongs.push(`${data}`)).pause()
   ends.client.send('x'.repeat(16 * 2 ** 20))
   for (const data of ['1', '2', '3']) ends.peer.ping(data)
@@ -144,6 +160,7 @@ test('a client that cannot send keeps only the last pong', async () => {
   await ends.next()
   ends.peer.resume()
   await waitUntil(() => pongs.includes('3'), 'the last pong arrives')
+
   equal(pongs, ['3'])
 })
 
@@ -154,26 +171,32 @@ for (const header of [
 ]) {
   test(`an upgrade with ${header} is rejected`, async () => {
     const server = createServer()
+
     new WebSocketServer({ server })
       .on('headers', (headers) => headers.push(header))
       .on('connection', (peer) => peer.send('hello'))
     using ends = await open(server)
+
     match(await Promise.race([ends.closed, ends.next()]), `${header.split(':')[0]}`)
   })
 }
 
 test('a connection that breaks within a frame is reported', async () => {
   using ends = await connect()
+
   ends.socket.end(Uint8Array.of(0x81, 5, 0x78))
+
   match(await ends.closed, 'closed')
 })
 
 test('an upgrade without the right accept key is rejected', async () => {
   const head =
     'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-accept: old'
+
   using ends = await open(
     createServer().on('upgrade', (_, socket) => socket.end(`${head}\r\n\r\n\x81\x01x`, 'latin1')),
   )
+
   match(await Promise.race([ends.closed, ends.next()]), 'Sec-WebSocket-Accept')
 })
 
@@ -200,10 +223,13 @@ for (const status of [403, 502]) {
         '',
         1_000 * 61_000,
       )
+
     performance.now = () => now.call(performance) + minutes * 61_000
+
     try {
       for (const response of await Promise.all([ask(), ask(), ask()])) equal(response.body, { result: 1 })
       is(warnings.length, status === 502 ? 0 : 1)
+
       await askEachMinute(() => warnings.length > 0)
       handshakes = 0
       await askEachMinute(() => handshakes >= 10)
@@ -226,10 +252,12 @@ for (const trouble of ['stalls', 'resets a connection']) {
       if (isStalling) await once(resumed, 'resumed')
       response.writeHead(200, { 'quorate-node': 1 }).end('{"result":1}')
     })
+
     const warnings: string[] = []
     const node = new Node(await listen(server), { warn: (line) => warnings.push(line) })
     const timeouts = { responseTimeoutMs: 60_000, limitMs: 60_000, silenceMs: 60_000 }
     const send = () => node.send({ method: 'POST', path: '/queries/a', body: '', call: {} }, timeouts)
+
     try {
       // A client reconnects when a call is slow, and later gives that call up.
       const abandoned = Array.from({ length: isStalling ? 8 : 0 }, () => {
@@ -237,13 +265,16 @@ for (const trouble of ['stalls', 'resets a connection']) {
         node.reconnect()
         return slow
       })
+
       const attempt = send()
+
       if (isStalling) {
         await waitUntil(() => resumed.listenerCount('resumed') > 0)
         for (const slow of abandoned) slow.abort('timed out')
         isStalling = false
         setTimeout(() => resumed.emit('resumed'), 50)
       }
+
       equal(((await attempt.outcome) as NodeResponse).body, { result: 1 })
       equal(warnings, [])
     } finally {

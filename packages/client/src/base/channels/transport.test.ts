@@ -22,6 +22,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
     test(`${name}: ${title}`, async () => {
       const server = createServer(node)
       const transport = openTransport(`${await listen(server)}/below/`, {})
+
       try {
         await check(transport)
       } finally {
@@ -39,8 +40,10 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
     },
     async (transport) => {
       const headers = { 'content-type': 'application/y+json' }
+
       const reply = (await transport.send({ method: 'POST', path: '/a?b=%2F', headers, body: '"ä"' })
         .reply) as Reply
+
       equal([reply.status, reply.type], [201, 'application/x+json'])
       equal(JSON.parse(await read(reply)), ['POST', '/below/a?b=%2F', 'application/y+json', '"ä"'])
     },
@@ -48,6 +51,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
 
   const bytes = Buffer.from('\ufeffä')
   let sendRest = (): void => {}
+
   testWith(
     'a text keeps its byte order mark, and a character that arrives in two parts',
     (_, response) => {
@@ -72,6 +76,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
   )
 
   let closed: Promise<unknown>
+
   testWith(
     'an abort ends the reading of an answer, and closes its connection',
     (_, response) => {
@@ -81,8 +86,11 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
     async (transport) => {
       const exchange = transport.send(get)
       const reading = read(await exchange.reply).catch((error) => error)
+
       exchange.abort(new Error('enough'))
+
       instance(await reading, Error)
+
       await closed
     },
   )
@@ -92,8 +100,10 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
     () => {},
     async (transport) => {
       const exchange = transport.send(get)
+
       exchange.abort(new Error('enough'))
       const reply = await exchange.reply
+
       is(reply instanceof NoResponse && reply.message, 'enough')
     },
   )

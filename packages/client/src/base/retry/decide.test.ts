@@ -234,10 +234,12 @@ function play(setting: Setting, steps: readonly Step[]): string[] {
       isFallback,
       client: { all: nodes.slice(0, urls), current, hasMetNode },
     }
+
     let decision = decide(Object.freeze(state), ended, seconds * 1000)
     if (decision.action === 'renew-credentials' && !setting.hasNewCredentials) {
       decision = decide(decision.state, ended, seconds * 1000)
     }
+
     state = decision.state
     return describe(decision)
   })

@@ -30,6 +30,7 @@ test('an event may contain line separators, which JSON does not escape', async (
     equal([event, received], ['first', data])
     break
   }
+
   nodes.close()
   server.close()
 })
@@ -40,10 +41,13 @@ test("if the signal fires after the stream has ended, the client throws the sign
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const end = new AbortController()
+
   const events = followRoot(nodes, end.signal)
   is((await events.next()).value?.event, 'last')
+
   end.abort('enough')
   is(await events.next().catch((reason) => reason), 'enough')
+
   nodes.close()
   server.close()
 })
@@ -55,12 +59,15 @@ test('a client that has had a stream waits for its node, however long it is away
     if (requests === 2 || requests === 3) response.destroy()
     else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
   })
+
   const nodes = new Nodes([await listen(server)], {
     responseTimeoutMs: 60_000,
     deadlineMs: 1,
   })
   const events = followRoot(nodes, new AbortController().signal)
+
   equal([(await events.next()).value?.event, (await events.next()).value?.event], ['1', '4'])
+
   nodes.close()
   server.close()
 })
@@ -70,6 +77,7 @@ test('a refused stream is opened on another node, but other requests stay with t
   const full = createStandIn(
     (_, response) => void response.writeHead(429, { 'quorate-node': 1 }).end(JSON.stringify(rejection)),
   )
+
   /** Has no majority, and says so in each stream. */
   const cutOff = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('no-quorum', {}))
@@ -81,16 +89,20 @@ test('a refused stream is opened on another node, but other requests stay with t
   const urls = await Promise.all(servers.map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const { signal } = new AbortController()
+
   for await (const { event, node } of followRoot(nodes, signal)) {
     equal([event, node.url, nodes.current.url], ['current', urls[2], urls[0]])
     break
   }
+
   nodes.close()
   const onlyFull = new Nodes(urls.slice(0, 1), { responseTimeoutMs: 60_000 })
   const error = await followRoot(onlyFull, signal)
     .next()
     .catch((each) => each)
+
   is(error.code, 'too-many-streams')
+
   onlyFull.close()
   for (const server of servers) server.close()
 })
@@ -102,15 +114,19 @@ test('each stream gets a new request, which can name the id of the last event', 
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' })
     response.end(`:\r\n\r\nid: ${id}\r\ndata: ${data}\r\n\r\n`)
   })
+
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const seen: unknown[] = []
   let last = '0'
   const request = (): Request => ({ method: 'POST', path: '/', body: { id: last } })
+
   for await (const { event, id, data } of follow(nodes, request)) {
     last = id ?? last
     if (seen.push(event === 'open' ? event : `${id} ${data}`) > 3) break
   }
+
   equal(seen, ['open', '1 POST,application/json', 'open', '2 POST,application/json'])
+
   nodes.close()
   server.close()
 })
@@ -128,6 +144,7 @@ test('the other nodes are asked only after a rejection that they may not share',
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
     }),
   ]
+
   const nodes = new Nodes(await Promise.all(servers.map(listen)), { responseTimeoutMs: 60_000 })
   const first = (rejection: string): Promise<unknown> => {
     code = rejection
@@ -138,7 +155,9 @@ test('the other nodes are asked only after a rejection that they may not share',
         ({ code }) => code,
       )
   }
+
   equal([await first('superseded'), await first('too-old')], ['superseded', 'resumed'])
+
   nodes.close()
   for (const server of servers) server.close()
 })
@@ -160,8 +179,11 @@ test('while no node has a majority, streams are opened less and less often', asy
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const timesMs: number[] = []
+
   for await (const _ of follow(nodes, root)) if (timesMs.push(performance.now()) === 3) break
+
   ok(Number(timesMs[2]) - Number(timesMs[1]) > 280)
+
   nodes.close()
   server.close()
 })

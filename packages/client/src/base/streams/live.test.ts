@@ -22,7 +22,9 @@ type Service = { readonly types?: Types }
 test('rows are typed as a map, and other arrays stay arrays', async () => {
   await using client = connect<Service>('http://127.0.0.1:1')
   const size: number | undefined = client.live.rows(1).getSnapshot().value?.get('a')?.size
+
   const after: number | undefined = client.live.pairs().getSnapshot().value?.[0]?.after
+
   equal([size, after], [undefined, undefined])
 })
 
@@ -30,10 +32,12 @@ test('a live value that nobody uses is freed, and one whose subscribe is kept is
   await using client = connect<Service>('http://127.0.0.1:1')
   const unused = new WeakRef(client.live.rows(1))
   const { subscribe } = client.live.rows(2)
+
   await waitUntil(() => {
     collectGarbage()
     return unused.deref() === undefined
   }, 'the value is freed')
+
   is(client.live.rows(2).subscribe, subscribe)
 })
 
@@ -43,13 +47,17 @@ test('closing the client ends a live value that waits after an error', async () 
       .writeHead(403, { 'quorate-node': 1 })
       .end(JSON.stringify({ error: { code: 'forbidden', message: 'No' } })),
   )
+
   const client = connect<Service>(await listen(server), { webSocket: false })
   const live = client.live.rows(1)
+
   live.subscribe(() => {})
   await waitUntil(() => live.getSnapshot().error?.code === 'forbidden', 'the watch is rejected')
   await client.close()
   await new Promise(setImmediate)
+
   is(live.getSnapshot().error?.code, 'unavailable')
+
   server.close()
 })
 

@@ -8,6 +8,7 @@ test('a slow caller receives the last item of each key, and then the error of th
     yield* ['a', 'b', 'a', 'c', 'a'].map((key, place) => ({ key, place }))
     throw 'broken'
   }
+
   const received: unknown[] = []
   const read = async (): Promise<void> => {
     for await (const item of readAhead(source, new AbortController().signal)) {
@@ -15,22 +16,27 @@ test('a slow caller receives the last item of each key, and then the error of th
       await turn()
     }
   }
+
   is(await read().catch((reason) => reason), 'broken')
   equal(received, ['a0', 'b1', 'a4', 'c3'])
 })
 
 test('a source waits for its caller while very many items are unread', async () => {
   let count = 0
+
   async function* source(): AsyncGenerator<{ key: string }> {
     for (; count < 30_000; count++) {
       if (count % 1_000 === 0) await turn()
       yield { key: `${count}` }
     }
   }
+
   const items = readAhead(source, new AbortController().signal)
   is((await items.next()).value?.key, '0')
+
   for (let turns = 0; turns < 100; turns++) await turn()
   ok(count <= 10_001, `${count}`)
+
   let received = 1
   for await (const _ of items) received += 1
   is(received, 30_000)
@@ -40,16 +46,19 @@ test('an unread item is replaced, even while very many items are unread', async 
   async function* source(): AsyncGenerator<{ key: string }> {
     for (let count = 0; count < 20_000; count++) yield { key: `${count % 10_000}` }
   }
+
   const received: unknown[] = []
   for await (const item of readAhead(source, new AbortController().signal)) {
     if (received.length === 0) await turn()
     received.push(item)
   }
+
   is(received.length, 10_001)
 })
 
 test('if the caller stops reading while very many items are unread, the source still ends', async () => {
   let hasEnded = false
+
   async function* source(): AsyncGenerator<{ key: string }> {
     try {
       for (let count = 0; count < 30_000; count++) yield { key: `${count}` }
@@ -57,10 +66,12 @@ test('if the caller stops reading while very many items are unread, the source s
       hasEnded = true
     }
   }
+
   const items = readAhead(source, new AbortController().signal)
   await items.next()
   await turn()
   is(hasEnded, false)
+
   await items.return()
   await turn()
   is(hasEnded, true)
@@ -68,12 +79,15 @@ test('if the caller stops reading while very many items are unread, the source s
 
 test('a source is ended when its caller stops reading, or when the signal fires', async () => {
   const ends: unknown[] = []
+
   async function* source(signal: AbortSignal): AsyncGenerator<{ key: string }> {
     signal.addEventListener('abort', () => ends.push(signal.reason))
     yield* [{ key: 'a' }, { key: 'b' }]
   }
+
   for await (const _ of readAhead(source, new AbortController().signal)) break
   is(ends.length, 1)
+
   const stop = new AbortController()
   const items = readAhead(source, stop.signal)
   await items.next()

@@ -8,6 +8,7 @@ const keys = ['', '10', '9', 'B', 'a', 'a/1', '__proto__', 'ä', '😀', '\uffff
 test('after random changes, each snapshot still reads like a sorted Map of its time', () => {
   const random = new Random(1)
   const history = [{ rows: SortedRows.empty, model: new Map<string, unknown>() }]
+
   for (const { rows, model } of history) {
     if (history.length === 500) break
     const changes = new Map(
@@ -16,9 +17,11 @@ test('after random changes, each snapshot still reads like a sorted Map of its t
         random.pick([undefined, null, 0, 1]),
       ]),
     )
+
     const kept = [...new Map([...model, ...changes])].filter(([, row]) => row !== undefined)
     history.push({ rows: rows.with(changes), model: new Map(kept.sort(([a], [b]) => (a < b ? -1 : 1))) })
   }
+
   for (const { rows, model } of history) assert.deepEqual(readAll(rows), readAll(model))
 })
 
@@ -36,6 +39,7 @@ test('changes without an effect return the same object', () => {
 
 test('deep comparisons and proxies see the rows', () => {
   const create = (row: number) => SortedRows.empty.with(new Map([['a', row]]))
+
   assert.deepEqual(create(1), create(1))
   assert.notDeepEqual(create(1), create(2))
   assert.deepEqual(readAll(new Proxy(create(1), {})), readAll(create(1)))

@@ -19,7 +19,9 @@ test('values that the user has not edited stay exactly as they are', () => {
 test('the text that a field shows is parsed to the same value', () => {
   const edits = Object.fromEntries(places.map((place) => [place, formatSpecField(spec, place)]))
   const { at, ...rest } = buildSpec({}, edits, 'at', 'command')
+
   const { at: before, ...others } = spec
+
   equal(rest, others)
   is(Date.parse(at ?? ''), Date.parse(before ?? ''))
 })

@@ -21,7 +21,9 @@ for (const [spec, words] of schedules) {
 
 test('the next times follow the time zone of the job', () => {
   const beforeSummer = Date.parse('2027-03-27T12:00:00Z')
+
   const times = nextTimes({ cron: '0 9 * * *', timeZone: 'Europe/Berlin' }, beforeSummer, 2)
+
   equal(times, [Date.parse('2027-03-28T07:00:00Z'), Date.parse('2027-03-29T07:00:00Z')])
 })
 

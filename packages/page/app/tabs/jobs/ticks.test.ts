@@ -4,6 +4,7 @@ import { listTicks } from './ticks.ts'
 
 test('the ticks of a week are at midnight, even if daylight saving time ends during the week', () => {
   process.env['TZ'] = 'Europe/Berlin'
+
   const from = Date.parse('2027-10-28T10:00:00Z')
   const ticks = listTicks(from, from + 7 * 86_400_000).map((ms) => new Date(ms).toLocaleString('sv'))
   equal(

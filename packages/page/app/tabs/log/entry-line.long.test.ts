@@ -10,8 +10,17 @@ const format = (
   rest: Partial<LogRecord> = {},
 ): string =>
   formatEntryLine({
-    ...{ index: 1, place: 0, timeMs: 0, kind: 'command', node: 1, outcome: 'done', detail: null },
-    ...{ service, name, input, ...rest },
+    index: 1,
+    place: 0,
+    timeMs: 0,
+    kind: 'command',
+    node: 1,
+    outcome: 'done',
+    detail: null,
+    service,
+    name,
+    input,
+    ...rest,
   })
 
 const toBytes = (text: string) => ({ $bytes: Buffer.from(text).toString('hex') })
@@ -19,15 +28,18 @@ const caller = { name: 'ann', hasShare: false }
 
 test('keys and values appear as text, and binary values in hex', () => {
   const key = Buffer.from('größe').toString('latin1')
+
   is(
     format('store', 'put', { key, value: toBytes('a\nb'), ttlMs: 5_000, caller }),
     'put größe = a b for 5 s by ann',
   )
+
   const success = [
     { type: 'put', key: 'pod', value: toBytes('k8s\0') },
     { type: 'delete', range: { from: 'old/', below: 'old0' } },
     { $more: 3 },
   ]
+
   is(
     format('store', 'transact', { comparisons: [{}], success, caller }),
     'transact put pod = 6b 38 73 00, delete old/… (conditional) by ann',
@@ -39,14 +51,17 @@ test('locks, runs and membership changes are named', () => {
     { lock: 'a', mode: 'exclusive' },
     { lock: 'b', mode: 'shared' },
   ]
+
   is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) by ann:1')
   is(format('locks', 'keepAlive', [`ann:${'bc43'.repeat(8)}`, 'bob:1']), 'keepAlive ann:bc43…, bob:1')
   is(format('locks', 'closeSession', `ann:${'bc43'.repeat(8)}`), 'closeSession ann:bc43…')
+
   const ended = [
     { run: 7, job: 'backup', spec: {} },
     { status: 'done', result: { ok: false } },
   ]
   is(format('jobs', 'attempt', ended, { kind: 'effect' }), 'attempt run 7 of backup → failed')
+
   const change = { joined: [], left: [{ nodeid: 3 }], members: [{ nodeid: 1 }, { nodeid: 2 }] }
   is(format(null, 'onMembership', change, { kind: 'membership' }), 'onMembership left: 3; members: 1, 2')
 })
