@@ -15,7 +15,7 @@ const onDaemons = clusterTest('the examples on real daemons')
 const folder = temporaryFolder('examples')
 const newPath = () => `${folder}/${crypto.randomUUID()}`
 const ids = [1, 2, 3]
-const program = (name: string) => [...process.execArgv, `examples/${name}/main.ts`]
+const exampleArgs = (name: string) => [...process.execArgv, `examples/${name}/main.ts`]
 
 /** Sends a request to a node. Returns the body of the response. */
 type Curl = (id: number, path: string, ...options: string[]) => Promise<string>
@@ -23,6 +23,7 @@ type Curl = (id: number, path: string, ...options: string[]) => Promise<string>
 async function startInMemory(name: string) {
   const terminal = follow(spawn('npm', ['run', 'example', '--', name, '--dev', '--port', '0']))
   await terminal.expect(/Ctrl-C/)
+
   const url = (id: number) => terminal.expect(new RegExp(`^.*Node ${id} listens on (\\S+)`, 's'))
   const curl: Curl = async (id, path, ...options) => run('curl', ['-sS', (await url(id)) + path, ...options])
 
@@ -39,7 +40,7 @@ async function startOnDaemons(cluster: CorosyncCluster, name: string, ...options
   const terminal = (id: number) => terminals.get(id) as ReturnType<typeof follow>
 
   async function startEmpty(id: number): Promise<void> {
-    const args = [...program(name), '--storage', newPath(), ...options]
+    const args = [...exampleArgs(name), '--storage', newPath(), ...options]
     terminals.set(id, follow(cluster.node(id).spawn(process.execPath, args)))
     await terminal(id).expect(/listens on/)
   }
@@ -69,7 +70,7 @@ const callWith = (curl: Curl) => async (id: number, path: string, input?: unknow
   return error?.code ?? result
 }
 
-async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promise<void> {
+async function exerciseLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promise<void> {
   const call = callWith(curl)
   const name = 'backup'
   const acquire = (id: number, owner: string, ttlMs = 3_600_000) =>
@@ -93,16 +94,18 @@ async function useLocks(curl: Curl, loseFirstNode?: () => Promise<void>): Promis
 
 test('lock-service: an expired lock passes to a waiting caller, and the CLI calls and watches', async () => {
   await using nodes = await startInMemory('lock-service')
-  await useLocks(nodes.curl)
+  await exerciseLocks(nodes.curl)
   const url = await nodes.url(1)
   const cli = (...args: string[]) =>
-    follow(spawn(process.execPath, [...program('lock-service'), ...args, '--url', url]))
+    follow(spawn(process.execPath, [...exampleArgs('lock-service'), ...args, '--url', url]))
   const acquire = (name: string) =>
     cli('call', 'acquire', JSON.stringify({ name, owner: 'ann', ttlMs: 600_000 }))
+
   await using watch = cli('watch', 'locks')
   await watch.expect(/backup/)
   equal(await acquire('a').exit, [0, null])
   const token = Number(await watch.expect(/"key":"a",.*?"owner":"ann","token":(\d+)/))
+
   await using status = cli('watch', 'status', JSON.stringify({ name: 'a', token }))
   await status.expect(/held/)
 
@@ -120,11 +123,11 @@ test('lock-service: an expired lock passes to a waiting caller, and the CLI call
 onDaemons('lock-service: a lock survives the node that granted it', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill } = await startOnDaemons(cluster, 'lock-service', '--insecure')
-  await useLocks(curl, () => kill(1))
+  await exerciseLocks(curl, () => kill(1))
 })
 
-/** Node 3 has fetched the greeting, and all nodes have the lower limit. */
-async function useStore(curl: Curl): Promise<void> {
+/** Expects that node 3 has fetched the greeting, and that all nodes have the lower limit. */
+async function exerciseStore(curl: Curl): Promise<void> {
   is(JSON.parse(await curl(3, '/greeting')).value, 'hello')
 
   const long = 'x'.repeat(16)
@@ -138,12 +141,13 @@ async function useStore(curl: Curl): Promise<void> {
   is(await curl(1, '/a'), '')
 }
 
-test('config-store: it plays a state transfer and a CMAP change, and a watch follows a key', async () => {
+test('config-store: the demo shows a state transfer and a CMAP change, and a watch follows a key', async () => {
   await using nodes = await startInMemory('config-store')
   await nodes.terminal.expect(/Node 3 has fetched \d+ bytes.*Node 1 now accepts values of up to 16/s)
   await using watch = follow(spawn('curl', ['-sN', `${await nodes.url(2)}/a?watch`]))
+
   await watch.expect(/^null\n/)
-  await useStore(nodes.curl)
+  await exerciseStore(nodes.curl)
   await watch.expect(/^null\n{"value":"x+","revision":\d+}\nnull\n/)
 })
 
@@ -157,28 +161,31 @@ onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl c
   await kill(3)
   await startEmpty(3)
   await terminal(3).expect(/has fetched \d+ bytes of state from node [12]/)
+
   await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.config-store.valueBytesMax', 'u32', '16'])
   await terminal(1).expect(/up to 16 bytes/)
-  await useStore(curl)
+  await exerciseStore(curl)
+
   terminal(1).child.kill()
   equal(await terminal(1).exit, [0, null])
 })
 
-/**
- * Returns the arguments of a webhook that prints its requests. `first` is the code that handles the first
- * one.
- */
-const webhook = (first: string) => [
+/** Returns Node.js arguments for a webhook that prints its requests. `firstHandler` handles the first. */
+const webhookArgs = (firstHandler: string) => [
   '--eval',
   `let count = 0
   const server = http.createServer(({ headers }, response) => {
     console.log('run', headers['idempotency-key'], headers['fencing-token'])
-    if (count++ > 0) response.end(); else { ${first} }
+    if (count++ > 0) response.end(); else { ${firstHandler} }
   }).listen(0, process.argv[1], () => console.log('at http://' + process.argv[1] + ':' + server.address().port))`,
 ]
 
 /** @param disturb runs during the first attempt, and returns a node that still works */
-async function useScheduler(curl: Curl, child: ChildProcess, disturb: () => Promise<number>): Promise<void> {
+async function exerciseScheduler(
+  curl: Curl,
+  child: ChildProcess,
+  disturb: () => Promise<number>,
+): Promise<void> {
   await using hook = follow(child)
   const call = callWith(curl)
 
@@ -194,18 +201,18 @@ async function useScheduler(curl: Curl, child: ChildProcess, disturb: () => Prom
   is(await call(id, '/commands/remove', 'ping'), 'not-found')
 }
 
-test('job-scheduler: a failed run is repeated', async () => {
+test('job-scheduler: a failed run is retried', async () => {
   await using nodes = await startInMemory('job-scheduler')
-  const hook = spawn(process.execPath, [...webhook('response.writeHead(500).end()'), '127.0.0.1'])
-  await useScheduler(nodes.curl, hook, async () => 2)
+  const hook = spawn(process.execPath, [...webhookArgs('response.writeHead(500).end()'), '127.0.0.1'])
+  await exerciseScheduler(nodes.curl, hook, async () => 2)
 })
 
-onDaemons('job-scheduler: another node repeats the run of a killed one', async () => {
+onDaemons('job-scheduler: another node retries a run whose node was killed', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill, terminal } = await startOnDaemons(cluster, 'job-scheduler', '--insecure')
-  const hook = cluster.node(1).spawn(process.execPath, [...webhook(''), cluster.node(1).address])
+  const hook = cluster.node(1).spawn(process.execPath, [...webhookArgs(''), cluster.node(1).address])
 
-  await useScheduler(curl, hook, async () => {
+  await exerciseScheduler(curl, hook, async () => {
     const findBusy = () => ids.find((id) => terminal(id).output.includes('Running')) ?? 0
     await waitUntil(() => findBusy() > 0)
     const busy = findBusy()
@@ -218,7 +225,6 @@ test('the index lists all examples, and the three machines are short and import 
   const read = (path: string) => readFileSync(`examples/${path}`, 'utf8')
 
   const listed = read('README.md').match(/(?<=^\| \[)[\w-]+/gm) ?? []
-
   equal(
     listed.toSorted(),
     readdirSync('examples').filter((name) => !name.includes('.')),

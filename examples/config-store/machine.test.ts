@@ -17,7 +17,7 @@ test('only the first of two writers with the same revision succeeds', () => {
   assert.equal(stage.state.entries.get(key)?.value, 'red')
 })
 
-test('the setting limits the bytes of a value', () => {
+test('`valueBytesMax` limits the size of a value in bytes', () => {
   const stage = new MachineStage(machine)
   stage.submit.$settings({ valueBytesMax: 4 })
 

@@ -1,4 +1,4 @@
-// Runs the client program, and upgrades a group of three nodes while it is in use.
+// Runs the example client, and upgrades a group of three nodes while it is in use.
 
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,13 +17,13 @@ import * as v2 from './v2.ts'
 const nodeids = [1, 2, 3]
 const options = { log: null, limits: { deadlineMs: 60_000 } }
 
-test('the client program can run twice', async () => {
+test('the example client can run twice', async () => {
   const group = await DevGroup.open(v2.service, options)
-  const program = [...process.execArgv, fileURLToPath(new URL('./client.ts', import.meta.url))]
+  const args = [...process.execArgv, fileURLToPath(new URL('./client.ts', import.meta.url))]
   const env = { QUORATE_URL: nodeids.map((nodeid) => group.url(nodeid)).join(' ') }
 
   for (const _ of [1, 2]) {
-    const { stdout } = await promisify(execFile)(process.execPath, program, { env })
+    const { stdout } = await promisify(execFile)(process.execPath, args, { env })
     match(
       stdout,
       /^Ann has 10.0.0.1 until .*\nCyd has to wait.*\n(.*belongs.*\n)+10.0.0.2 is free\nLeases of Ann: \[\]\n$/,
@@ -38,11 +38,13 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
   const webhook = `http://127.0.0.1:${await listen(hook, 0, '127.0.0.1')}/`
   const group = await DevGroup.open(v1.service, options)
   const urls = nodeids.map((nodeid) => group.url(nodeid))
-  await using old = connect<typeof v1.service>(urls)
-  await old.submit.createPool({ name: 'lan', range: { network: '10.0.0', first: 1, last: 4 }, webhook })
-  const leases = [await old.submit.allocate({ pool: 'lan', owner: 'ann' })]
-  let startsOver = 0
-  const watch = old.watch.leases(undefined, { onStartOver: () => startsOver++ })
+
+  await using oldClient = connect<typeof v1.service>(urls)
+  await oldClient.submit.createPool({ name: 'lan', range: { network: '10.0.0', first: 1, last: 4 }, webhook })
+  const leases = [await oldClient.submit.allocate({ pool: 'lan', owner: 'ann' })]
+
+  let watchRestarts = 0
+  const watch = oldClient.watch.leases(undefined, { onStartOver: () => watchRestarts++ })
   await watch.next()
 
   for (const nodeid of nodeids) {
@@ -50,10 +52,9 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
     await group.restart(nodeid, v2.service)
 
     // This client knows only the node that was just upgraded.
-    await using near = connect<typeof v1.service>(group.url(nodeid))
-    leases.push(await near.submit.allocate({ pool: 'lan', owner: 'ann' }))
-
-    equal(await near.query.leasesOf('ann'), leases)
+    await using pinnedClient = connect<typeof v1.service>(group.url(nodeid))
+    leases.push(await pinnedClient.submit.allocate({ pool: 'lan', owner: 'ann' }))
+    equal(await pinnedClient.query.leasesOf('ann'), leases)
     if (nodeid < 3) is(group.node(nodeid).replica.version, 1)
   }
 
@@ -61,14 +62,16 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
   await ipam.submit.addRange({ name: 'lan', range: { network: '10.0.1', first: 1, last: 1 } })
   is((await ipam.query.pools()).get('lan')?.length, 2)
   is((await ipam.submit.allocate({ pool: 'lan', owner: 'bob' })).address, '10.0.1.1')
+
   while (!(await watch.next()).value?.some(({ key }) => key === '10.0.1.1'));
-  is(startsOver, 1)
+  is(watchRestarts, 1)
 
   const notified = once(hook, 'request')
   const [first] = leases
   const expired = first && (await ipam.submit.renew({ ...first, forMs: 100 }))
   const [request, response] = await notified
   equal(await json(request), JSON.parse(JSON.stringify({ expired })))
+
   response.end()
   await group.close()
   hook.close()

@@ -1,5 +1,4 @@
-// Plays the allocator in simulated clusters with faults. Every other run begins with version 1, and is
-// upgraded.
+// Runs the allocator in simulated clusters with faults. Every other run starts on version 1 and is upgraded.
 
 import { simulate } from '@quorate/testkit'
 import { test } from 'uvu'
@@ -9,7 +8,7 @@ import { machine } from './v2.ts'
 const lan = { name: 'lan', range: { network: '10.0.0', first: 1, last: 5 } }
 const request = { pool: 'lan', owner: 'ann', forMs: 2_000 }
 
-test('no lease lies outside of the ranges of its pool, before or after the upgrade', () => {
+test("no lease lies outside its pool's ranges, before or after the upgrade", () => {
   const { events } = simulate(machine, {
     seeds: 10,
     previous: {
@@ -45,6 +44,7 @@ test('no lease lies outside of the ranges of its pool, before or after the upgra
       return undefined
     },
   })
+
   ok(Number(events['write confirmed']) > 100)
 })
 

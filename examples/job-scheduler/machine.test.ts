@@ -24,7 +24,7 @@ test('a removed job no longer runs', () => {
   assert.deepEqual(stage.effects, [])
 })
 
-test('lowering the setting drops the oldest runs from the history', () => {
+test('lowering `historyMax` drops the oldest runs from the history', () => {
   const stage = new MachineStage(machine)
   stage.submit.add(ping)
   for (const result of [200, 201, 202]) {

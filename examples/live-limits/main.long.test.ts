@@ -8,13 +8,13 @@ import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { service } from './service.ts'
 
-test("the program of a user's service shows and changes its settings", async () => {
+test("a custom service's CLI shows and changes its settings", async () => {
   await using group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
-  const program = fileURLToPath(new URL('./main.ts', import.meta.url))
+  const main = fileURLToPath(new URL('./main.ts', import.meta.url))
 
   const run = async (nodeid: number, ...args: string[]): Promise<string> => {
-    const all = [...process.execArgv, program, ...args, '--url', group.url(nodeid)]
-    return (await promisify(execFile)(process.execPath, all)).stdout
+    const argv = [...process.execArgv, main, ...args, '--url', group.url(nodeid)]
+    return (await promisify(execFile)(process.execPath, argv)).stdout
   }
 
   is(await run(2, 'config', 'set', 'ticketsMax', '0'), 'ticketsMax is 0 on all nodes\n')

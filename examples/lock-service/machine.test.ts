@@ -37,7 +37,7 @@ test('holders and waiters expire unless they renew', () => {
   assert.throws(() => stage.submit.renew({ ...bob, ttlMs: 60_000 }), { code: 'lost' })
 })
 
-test('the setting limits the number of waiters', () => {
+test('`waitersMax` limits the number of waiters', () => {
   const stage = new MachineStage(machine)
   stage.submit.$settings({ waitersMax: 1 })
   acquire(stage, 'ann')

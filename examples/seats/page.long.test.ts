@@ -25,10 +25,11 @@ const cacheDir = temporaryFolder('vite')
 
 const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
 
-/** Waits until the page is live, and shows exactly these seats as its user's, and these as not free. */
+/** Waits until the page is live, lists `own` as the user's seats, and offers all seats except `taken`. */
 async function expectSeats(page: Page, own: readonly string[], taken: readonly string[]): Promise<void> {
-  const all = [...'ABCDE'].flatMap((row) => [...'12345678'].map((number) => row + number))
-  const expected = ['Live', ...all.filter((seat) => !taken.includes(seat)), ...own].join()
+  const allSeats = [...'ABCDE'].flatMap((row) => [...'12345678'].map((number) => row + number))
+  const expected = ['Live', ...allSeats.filter((seat) => !taken.includes(seat)), ...own].join()
+
   let shown = ''
   await waitUntil(
     async () => {
@@ -44,7 +45,7 @@ async function logIn(page: Page, user: string): Promise<void> {
   await click(page, 'Log in')
 }
 
-/** Returns a function that lists each text that the page has had since this call, however briefly. */
+/** Returns a function that lists everything the page has displayed since this call, however briefly. */
 async function recordTexts(page: Page): Promise<() => Promise<string[]>> {
   await page.evaluate(`
     window.texts = []
@@ -67,7 +68,7 @@ async function createSite(urls: readonly string[]) {
 
 type Script = (open: (user: string) => Promise<Page>, group: DevGroup<typeof machine>) => Promise<void>
 
-/** Returns a test that plays the script with a new group. It fails if a page has an error. */
+/** Returns a test that runs the script with a new group. It fails if a page has an error. */
 const inBrowser = (script: Script) => async (): Promise<void> => {
   const service = seatService({ secret: Buffer.from(secret), charge: async () => true })
   await using group = await DevGroup.open(service, {
@@ -84,7 +85,6 @@ const inBrowser = (script: Script) => async (): Promise<void> => {
 
   async function open(user: string): Promise<Page> {
     const page = await browser.newPage()
-
     page.setDefaultTimeout(hangLimitMs)
     page.on('pageerror', (error) => problems.push(`${error}`))
 
@@ -97,7 +97,6 @@ const inBrowser = (script: Script) => async (): Promise<void> => {
 
     await page.goto(`${site.resolvedUrls?.local[0]}`)
     await logIn(page, user)
-
     await expectSeats(page, [], [])
 
     return page
@@ -109,7 +108,7 @@ const inBrowser = (script: Script) => async (): Promise<void> => {
 }
 
 browserTest(
-  'each user sees the free seats and their own, through the crash of a node',
+  'each user sees the free seats and their own, even after a node crashes',
   inBrowser(async (open, group) => {
     const ann = await open('ann')
     const bob = await open('bob')
@@ -129,6 +128,7 @@ browserTest(
     group.network.partition([[1], [2], [3]])
     await ann.getByText('Connecting …').waitFor()
     is(await ann.getByRole('button', { name: 'A1: sold' }).isDisabled(), true)
+
     group.network.heal()
     await click(ann, 'A2')
     await expectSeats(bob, ['B2: held', 'C3: held'], ['A1', 'A2', 'B2', 'C3'])
@@ -136,7 +136,7 @@ browserTest(
 )
 
 browserTest(
-  "after a logout, the next user never sees the previous one's seats",
+  "after a logout, the next user never sees the previous user's seats",
   inBrowser(async (open) => {
     const page = await open('ann')
 
@@ -157,24 +157,25 @@ browserTest(
 )
 
 browserTest(
-  'typing survives the expiry of a token',
+  'an expiring token does not interrupt typing',
   inBrowser(async (open) => {
     const page = await open('ann')
-    let tokens = 0
+    let tokenRequests = 0
 
     await page.route('**/login/bob', async (route) => {
       const token = new SignJWT({ sub: 'bob', aud: 'seats' }).setProtectedHeader({ alg: 'HS256' })
-      tokens += 1
+      tokenRequests += 1
       await route.fulfill({ body: await token.setExpirationTime('6s').sign(Buffer.from(secret)) })
     })
 
     await click(page, 'Log out')
     await logIn(page, 'bob')
     await page.getByLabel('Search').click()
+
     const listTexts = await recordTexts(page)
     await page.keyboard.type('c')
-    const before = tokens
-    await waitUntil(() => tokens >= before + 2, 'a refreshed token has expired, too')
+    const before = tokenRequests
+    await waitUntil(() => tokenRequests >= before + 2, 'a refreshed token has expired, too')
     await page.keyboard.type('3')
 
     equal(await page.locator('fieldset button').allTextContents(), ['C3'])
@@ -187,8 +188,8 @@ browserTest(
 
 test('the component renders on a server, without a request', async () => {
   await using site = await createSite([])
-  let tokens = 0
-  await using client = connect('http://127.0.0.1:1', { token: () => `${++tokens}` })
+  let tokenRequests = 0
+  await using client = connect('http://127.0.0.1:1', { token: () => `${++tokenRequests}` })
 
   // An import would add React's stand-ins for the types of the DOM to the whole workspace.
   const require = createRequire(import.meta.url)
@@ -199,7 +200,7 @@ test('the component renders on a server, without a request', async () => {
   match(renderToString(createElement(Seats, { client })), 'Connecting …')
 
   await new Promise(setImmediate)
-  is(tokens, 0)
+  is(tokenRequests, 0)
 })
 
 test("the client's README shows the page's component", () => {

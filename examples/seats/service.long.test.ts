@@ -14,13 +14,13 @@ const sign = (name: string, key = secret): Promise<string> =>
     .setExpirationTime('1h')
     .sign(key)
 
-const codeOf = (call: Promise<unknown>): Promise<string> =>
+const toOutcome = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => 'done',
     ({ code }) => code,
   )
 
-test('a hold expires, unless the seat is being paid', () => {
+test('a hold expires unless a payment is in progress', () => {
   const stage = new MachineStage(machine)
   const ann = stage.as({ name: 'user:ann', role: 'client' })
 
@@ -43,22 +43,22 @@ test("users buy seats with their JWTs, and cannot buy each other's", async () =>
     limits: { deadlineMs: 60_000 },
   })
 
-  const client = (token: string) =>
+  const connectWith = (token: string) =>
     connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
-  await using ann = client(await sign('ann'))
-  await using bob = client(await sign('bob'))
-  await using forger = client(await sign('ann', Buffer.from('another secret')))
+  await using ann = connectWith(await sign('ann'))
+  await using bob = connectWith(await sign('bob'))
+  await using forger = connectWith(await sign('ann', Buffer.from('another secret')))
 
   await ann.submit.hold('A1')
   await bob.submit.hold('B1')
+
   const attempts = [
     bob.submit.hold('A1'),
     bob.submit.buy('A1'),
     forger.submit.buy('A1'),
     ann.submit.buy('A1'),
   ]
-
-  equal(await Promise.all(attempts.map(codeOf)), ['taken', 'not-held', 'unauthorized', 'done'])
+  equal(await Promise.all(attempts.map(toOutcome)), ['taken', 'not-held', 'unauthorized', 'done'])
 
   for await (const seats of ann.watch.mine()) {
     if (seats[0]?.after?.status !== 'sold') continue

@@ -5,7 +5,7 @@ import play from './simulation.ts'
 
 const file = new URL('simulation.ts', import.meta.url)
 
-test('a seed plays the same run, whatever its process has played before', async () => {
+test('a seed produces the same run, regardless of earlier runs in its process', async () => {
   const first = await runSimulation(file, { seed: 1 })
   const second = await runSimulation(file, { seed: 2 })
 

@@ -12,8 +12,8 @@ test('the README shows both files of this example', () => {
 })
 
 test('it prints what its comments say, and exits', async () => {
-  const promised = read('examples/sum/main.ts').match(/(?<=\) \/\/ )\d+/g) ?? []
-  is(await run(process.execPath, [...process.execArgv, 'examples/sum/main.ts']), `${promised.join('\n')}\n`)
+  const expected = read('examples/sum/main.ts').match(/(?<=\) \/\/ )\d+/g) ?? []
+  is(await run(process.execPath, [...process.execArgv, 'examples/sum/main.ts']), `${expected.join('\n')}\n`)
 })
 
 test.run()

@@ -11,7 +11,7 @@ import { type TuneReplicaOptions, tuneReplica } from './tune-replica.ts'
 
 type Bounds = Record<string, number>
 
-class Replica {
+class FakeReplica {
   readonly admin = this
   readonly status: { group: string; ended: Error | null } = { group: 'counter', ended: null }
   readonly opened: { limits: Bounds; timeouts: Bounds } = {
@@ -42,21 +42,23 @@ class Replica {
 
 async function open(entries: Record<string, string | number> = {}, options: TuneReplicaOptions = {}) {
   const map = new MemoryMap(entries)
-  const replica = new Replica()
+  const replica = new FakeReplica()
   const problems: ConfigProblem[] = []
   const tuning = await tuneReplica(replica, map, {
     ...options,
     warning: (found) => void problems.push(...found),
   })
+
   const change = async (changed: Record<string, string | number | undefined>): Promise<void> => {
     map.change(changed)
     await sleep(0)
   }
+
   await sleep(0)
   return { map, replica, tuning, problems, change }
 }
 
-test('limits and timeouts follow the map at the start, when keys change and when keys are deleted', async () => {
+test('limits and timeouts follow the map at startup, when keys change and when keys are deleted', async () => {
   const { replica, problems, change } = await open({ 'quorate.counter.limits.open': '20' })
 
   assert.equal(replica.bounds, { limits: { open: 20, room: 100 }, timeouts: { tickMs: 5 } })
@@ -108,30 +110,30 @@ test('another prefix can be used, with or without the final dot', async () => {
   }
 })
 
-const groupNamed = (group: string): Replica =>
-  Object.assign(new Replica(), { status: { group, ended: null } })
+const createReplicaIn = (group: string): FakeReplica =>
+  Object.assign(new FakeReplica(), { status: { group, ended: null } })
 
 for (const group of ['a b', 'zähler', 'a"b', 'a=1', 'two\nlines']) {
   test(`a group named ${JSON.stringify(group)} cannot be part of a key, and the error says what to do`, async () => {
     const map = new MemoryMap({ 'quorate.other.limits.open': 20 })
 
-    const error: Error = await tuneReplica(groupNamed(group), map).catch((failure) => failure)
+    const error: Error = await tuneReplica(createReplicaIn(group), map).catch((failure) => failure)
     assert.is(error.name, 'RangeError')
     assert.ok(error.message.includes(`"quorate.${group}."`), error.message)
     assert.match(error.message, '3 to 255 characters of A-Z, a-z, 0-9 and ._-/:')
     assert.match(error.message, "{ prefix: 'quorate.NAME' }")
     assert.is(map.trackings, 0)
 
-    const replica = groupNamed(group)
+    const replica = createReplicaIn(group)
     await tuneReplica(replica, map, { prefix: 'quorate.other' })
     assert.is(replica.bounds.limits['open'], 20)
   })
 }
 
-test('a prefix that is too long for a key is refused', async () => {
+test('a prefix that is too long for a key is rejected', async () => {
   const prefix = 'k'.repeat(250)
 
-  const error: Error = await tuneReplica(new Replica(), new MemoryMap(), { prefix }).catch(
+  const error: Error = await tuneReplica(new FakeReplica(), new MemoryMap(), { prefix }).catch(
     (failure) => failure,
   )
 
@@ -140,7 +142,7 @@ test('a prefix that is too long for a key is refused', async () => {
 
 for (const group of ['a:b/c-d_e.F0', 'a.', 'g'.repeat(127)]) {
   test(`a group named ${group} can be part of a key`, async () => {
-    const replica = groupNamed(group)
+    const replica = createReplicaIn(group)
 
     await tuneReplica(replica, new MemoryMap({ [`quorate.${group}.limits.open`]: 20 }))
 
@@ -157,7 +159,7 @@ test('a value that is not a number is reported, and the current value stays', as
   assert.equal(problems, [{ key: 'quorate.counter.limits.open', reason: 'expected a whole number' }])
 })
 
-test('a limit that the replica refuses is reported once, and other limits are set', async () => {
+test('a limit that the replica rejects is reported once, and other limits are set', async () => {
   const { replica, problems, change } = await open({
     'quorate.counter.limits.opne': 20,
     'quorate.counter.limits.open': 20,
@@ -191,7 +193,7 @@ test('limits that depend on each other can change together, or one after the oth
   assert.is(problems.length, 1)
 })
 
-test('limits that depend on each other are set together, even if a third one is refused', async () => {
+test('limits that depend on each other are set together, even if a third one is rejected', async () => {
   const key = (name: string): string => `quorate.counter.limits.${name}`
 
   const { replica, problems, change } = await open({
@@ -226,7 +228,7 @@ test('after its key was deleted, a limit is restored as soon as the other limits
   assert.equal(replica.bounds.limits, { open: 50, room: 100 })
 })
 
-test('after a key was deleted, the program can change the limit itself', async () => {
+test('after a key was deleted, the application can change the limit itself', async () => {
   const { replica, change } = await open({ 'quorate.counter.limits.open': 20 })
 
   await change({ 'quorate.counter.limits.open': undefined })
@@ -236,17 +238,17 @@ test('after a key was deleted, the program can change the limit itself', async (
   assert.is(replica.bounds.limits['open'], 33)
 })
 
-test('without a handler, a refused limit is emitted as a process warning', async () => {
+test('without a handler, a rejected limit is emitted as a process warning', async () => {
   const warned = new Promise<Error & { code?: string }>((resolve) => process.once('warning', resolve))
 
-  await tuneReplica(new Replica(), new MemoryMap({ 'quorate.counter.limits.opne': 5 }))
+  await tuneReplica(new FakeReplica(), new MemoryMap({ 'quorate.counter.limits.opne': 5 }))
   const { message, code } = await warned
 
   assert.is(code, 'QUORATE_TUNING_REJECTED')
   assert.match(message, /quorate\.counter\.limits\.opne: there is no limits\.opne/)
 })
 
-test('after close, or once the replica has ended, the map is not followed', async () => {
+test('tuning stops after `close`, or once the replica has stopped', async () => {
   const { map, replica, change, tuning } = await open()
 
   replica.status.ended = new Error('closed')
@@ -256,6 +258,7 @@ test('after close, or once the replica has ended, the map is not followed', asyn
   assert.is(map.trackings, 0)
 
   await tuning.close()
+
   const other = await open()
   await other.tuning.close()
   await other.change({ 'quorate.counter.limits.open': 20 })

@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import { equal, instance, is, match, not, throws } from 'uvu/assert'
 import { CorosyncError, checkStatus, statusCode, statuses } from './errors.ts'
 
-function failure(status: number): CorosyncError {
+function catchStatusError(status: number): CorosyncError {
   try {
     checkStatus(status, 'cpg_join')
   } catch (error) {
@@ -20,7 +20,7 @@ test('CS_OK does not throw', () => {
 
 test('every status but CS_OK throws an error that names the status and the C function', () => {
   for (const [code, status] of Object.entries(statuses).filter(([code]) => code !== 'CS_OK')) {
-    const error = failure(status)
+    const error = catchStatusError(status)
 
     is(error.code, code)
     is(error.call, 'cpg_join')
@@ -30,18 +30,18 @@ test('every status but CS_OK throws an error that names the status and the C fun
 })
 
 test('the hint says what to do, and is part of the message', () => {
-  const error = failure(statuses.CS_ERR_ACCESS)
+  const error = catchStatusError(statuses.CS_ERR_ACCESS)
 
   match(error.hint ?? '', 'uid: NAME')
   match(error.hint ?? '', 'corosync-cfgtool -R')
   match(error.message, error.hint ?? '')
-  match(failure(statuses.CS_ERR_LIBRARY).message, 'Is corosync running')
-  match(failure(statuses.CS_ERR_EXIST).message, 'already in the group')
-  match(failure(statuses.CS_ERR_NO_RESOURCES).message, '/dev/shm')
+  match(catchStatusError(statuses.CS_ERR_LIBRARY).message, 'Is corosync running')
+  match(catchStatusError(statuses.CS_ERR_EXIST).message, 'already in the group')
+  match(catchStatusError(statuses.CS_ERR_NO_RESOURCES).message, '/dev/shm')
 })
 
 test('CS_ERR_NOT_EXIST points to /dev/shm only if the call connects to the daemon', () => {
-  const hintOf = (call: string) => new CorosyncError('CS_ERR_NOT_EXIST', call).hint
+  const findHint = (call: string) => new CorosyncError('CS_ERR_NOT_EXIST', call).hint
 
   for (const call of [
     'cmap_initialize_map',
@@ -49,19 +49,20 @@ test('CS_ERR_NOT_EXIST points to /dev/shm only if the call connects to the daemo
     'quorum_model_initialize',
     'votequorum_initialize',
   ]) {
-    match(hintOf(call) ?? '', '/dev/shm')
+    match(findHint(call) ?? '', '/dev/shm')
   }
-  is(hintOf('cmap_get'), undefined)
-  is(hintOf('cpg_iteration_initialize'), undefined)
+
+  is(findHint('cmap_get'), undefined)
+  is(findHint('cpg_iteration_initialize'), undefined)
 })
 
 test('an error without a known fix has no hint', () => {
-  const error = failure(statuses.CS_ERR_BAD_HANDLE)
+  const error = catchStatusError(statuses.CS_ERR_BAD_HANDLE)
   is(error.hint, undefined)
   is(error.message, 'cpg_join: CS_ERR_BAD_HANDLE')
 })
 
-test('a hint and a cause can be given', () => {
+test('the constructor accepts a hint and a cause', () => {
   const cause = new Error('dlopen')
 
   const error = new CorosyncError('LIBRARY_MISSING', 'cpg_join', 'Install it.', cause)
@@ -70,8 +71,8 @@ test('a hint and a cause can be given', () => {
   is(error.cause, cause)
 })
 
-test('an error without a cause has no property `cause`', () => {
-  not('cause' in failure(statuses.CS_ERR_BAD_HANDLE))
+test('an error without a cause has no `cause` property', () => {
+  not('cause' in catchStatusError(statuses.CS_ERR_BAD_HANDLE))
 })
 
 test('an unknown status throws CS_ERR_LIBRARY', () => {
@@ -82,7 +83,7 @@ const header = findHeader('corotypes.h') ?? ''
 const headerTest = header === '' ? test.skip : test
 if (header === '') console.log(explainMissingHeader('corotypes.h'))
 
-headerTest('the statuses are exactly those of corotypes.h', () => {
+headerTest('the statuses match corotypes.h exactly', () => {
   const enumeration = /typedef enum \{([^}]*)\} cs_error_t;/.exec(readFileSync(header, 'utf8'))?.[1] ?? ''
 
   const declared = [...enumeration.matchAll(/(\w+) = (\d+)/g)].map(([, code, status]) => [

@@ -14,20 +14,20 @@ test('a copy contains the bytes and has its own memory', () => {
 
 test('two copies share no memory', () => {
   const source = Buffer.from('abc')
-  const one = copyMemory(addressOf(source), 3)
-  const other = copyMemory(addressOf(source), 3)
+  const first = copyMemory(addressOf(source), 3)
+  const second = copyMemory(addressOf(source), 3)
 
-  one.fill(0)
+  first.fill(0)
 
-  is(other.toString(), 'abc')
-  not.equal(addressOf(one), addressOf(other))
+  is(second.toString(), 'abc')
+  not.equal(addressOf(first), addressOf(second))
 })
 
 test('a length of 0 reads nothing, whatever the address is', () => {
   equal([copyMemory(0n, 0).length, copyUint32s(0n, 0).length], [0, 0])
 })
 
-test('numbers have the byte order of this host', () => {
+test("numbers are read in the host's byte order", () => {
   const source = Uint32Array.of(1, 2 ** 32 - 1, 3)
   equal(copyUint32s(addressOf(source), 3), source)
 })

@@ -16,11 +16,10 @@ const headers = [
 ] as const
 
 /** Functions that our tables leave out, with the reasons. */
-const leftOut: Readonly<Record<string, RegExp>> = {
+const omitted: Readonly<Record<string, RegExp>> = {
   // These functions handle one type each. cmap_get and cmap_set handle all types.
   'cmap.h': /^cmap_[gs]et_/,
-  // Corosync removed cpg_zcb_* (zero-copy) after 3.1. cpg_initialize takes no callback for changes of the
-  // ring.
+  // Corosync removed cpg_zcb_* (zero-copy) after 3.1. cpg_initialize takes no callback for ring changes.
   'cpg.h': /^cpg_(zcb_|initialize$)/,
   // quorum_initialize uses model V0, which does not report the ring.
   'quorum.h': /^quorum_initialize$/,
@@ -29,14 +28,14 @@ const leftOut: Readonly<Record<string, RegExp>> = {
   'votequorum.h': /^votequorum_(set|track|qdevice)/,
 }
 
-const words = (text: string): string =>
+const normalize = (text: string): string =>
   text
     .replace(/\/\*[\s\S]*?\*\//g, ' ')
     .replace(/\s+/g, ' ')
     .replace(/ ?([(),;]) ?/g, '$1')
 
 function declaredFunctions(header: string): string[] {
-  return [...words(header).matchAll(/cs_error_t (\w+)\(/g)].map(([, name]) => name ?? '')
+  return [...normalize(header).matchAll(/cs_error_t (\w+)\(/g)].map(([, name]) => name ?? '')
 }
 
 for (const { library, header } of headers) {
@@ -45,18 +44,17 @@ for (const { library, header } of headers) {
   if (file === '') console.log(explainMissingHeader(header))
 
   headerTest(`every prototype is in ${header}, word for word`, () => {
-    const declarations = words(readFileSync(file, 'utf8'))
+    const declarations = normalize(readFileSync(file, 'utf8'))
     for (const prototype of library.table.prototypes) {
-      ok(declarations.includes(`${words(prototype)};`), `not in ${header}: ${prototype}`)
+      ok(declarations.includes(`${normalize(prototype)};`), `not in ${header}: ${prototype}`)
     }
   })
 
-  headerTest(`every function of ${header} is in the table, unless it is left out for a reason`, () => {
+  headerTest(`every function in ${header} is in the table, unless it is deliberately omitted`, () => {
     const functions = library.table.prototypes.filter((prototype) => !prototype.startsWith('typedef'))
     const bound = functions.map((prototype) => parsePrototype(prototype).name)
     const declared = declaredFunctions(readFileSync(file, 'utf8'))
-
-    const expected = declared.filter((name) => leftOut[header]?.test(name) === false)
+    const expected = declared.filter((name) => omitted[header]?.test(name) === false)
 
     equal([...bound].sort(), [...expected].sort())
   })
@@ -81,8 +79,7 @@ for (const { folder, header, names } of mappings) {
 
   headerTest(`the README of ${folder} maps the calls, callbacks and flags of ${header}`, () => {
     const readme = readFileSync(new URL(`../../${folder}/README.md`, import.meta.url), 'utf8')
-
-    const declared = words(readFileSync(file, 'utf8')).match(names)
+    const declared = normalize(readFileSync(file, 'utf8')).match(names)
 
     equal(
       declared?.filter((name) => !readme.includes(`\`${name}\``)),
@@ -91,7 +88,7 @@ for (const { folder, header, names } of mappings) {
   })
 }
 
-test('no table has a prototype twice', () => {
+test('no table has a duplicate prototype', () => {
   for (const { library } of headers) {
     const names = library.table.prototypes.map((prototype) => parsePrototype(prototype).name)
     equal(names, [...new Set(names)])

@@ -25,7 +25,7 @@ const libc = new Library({
   ],
 })
 
-function failureOf(run: () => unknown): CorosyncError {
+function catchError(run: () => unknown): CorosyncError {
   try {
     run()
   } catch (error) {
@@ -36,7 +36,7 @@ function failureOf(run: () => unknown): CorosyncError {
 }
 
 test('the first use of a missing library fails with LIBRARY_MISSING and names the package', () => {
-  const error = failureOf(() => missing.call('abs', 1))
+  const error = catchError(() => missing.call('abs', 1))
 
   equal([error.code, error.call], ['LIBRARY_MISSING', 'abs'])
   match(error.message, 'libquorate-does-not-exist.so.1')
@@ -53,8 +53,8 @@ test('if koffi cannot be loaded, the error names its cause, without advice to in
   }
 
   // This copy of the package has not loaded koffi yet.
-  const copy = './library.ts?without-koffi'
-  const other = (await import(copy)) as { Library: typeof Library }
+  const specifier = './library.ts?without-koffi'
+  const other = (await import(specifier)) as { Library: typeof Library }
   Object.defineProperty(koffi, 'exports', { get, configurable: true })
 
   try {
@@ -73,7 +73,7 @@ test('a call on another thread also fails with LIBRARY_MISSING if the library is
 })
 
 test('a missing function of an installed library fails with LIBRARY_MISSING, without advice to install it', () => {
-  const error = failureOf(() => libc.native('quorate_does_not_exist'))
+  const error = catchError(() => libc.native('quorate_does_not_exist'))
   is(error.code, 'LIBRARY_MISSING')
   match(error.message, 'Another version of Corosync has it')
 })
@@ -85,7 +85,7 @@ test('a function without a known prototype cannot be called', () => {
 test('a call returns for CS_OK and throws for any other status', () => {
   libc.call('abs', statuses.CS_OK)
 
-  const error = failureOf(() => libc.call('abs', statuses.CS_ERR_ACCESS))
+  const error = catchError(() => libc.call('abs', statuses.CS_ERR_ACCESS))
   equal([error.code, error.call], ['CS_ERR_ACCESS', 'abs'])
 })
 
@@ -117,15 +117,12 @@ test('C code calls the first handler of a callback type, and later handlers are 
 })
 
 test('two copies of this package can be loaded in one process', async () => {
-  // The name is in a variable, because TypeScript refuses a literal name of an unknown module.
-  const copy = './library.ts?copy'
-
-  const other = (await import(copy)) as { Library: typeof Library }
-
+  // The specifier is in a variable, because TypeScript rejects a literal that names an unknown module.
+  const specifier = './library.ts?copy'
+  const other = (await import(specifier)) as { Library: typeof Library }
   is(other.Library === Library, false)
 
   const prototypes = ['int abs (int n)', 'typedef void (*f_t) (struct cpg_ring_id ring_id)']
-
   for (const Copy of [Library, other.Library]) {
     const library = new Copy({ ...libc.table, prototypes })
     library.call('abs', 1)
@@ -133,7 +130,7 @@ test('two copies of this package can be loaded in one process', async () => {
   }
 })
 
-test('a prototype is parsed to its name, result and argument types', () => {
+test('a prototype is parsed into its name, result and argument types', () => {
   equal(parsePrototype('cs_error_t cpg_leave (cpg_handle_t handle, const struct cpg_name *group)'), {
     name: 'cpg_leave',
     result: 'int',
@@ -141,11 +138,12 @@ test('a prototype is parsed to its name, result and argument types', () => {
   })
 })
 
-test('a typedef of a callback can have several lines', () => {
+test('a callback typedef can span several lines', () => {
   const source = `typedef void (*cpg_totem_confchg_fn_t) (
     cpg_handle_t handle,
     struct cpg_ring_id ring_id,
     uint32_t member_list_entries, const uint32_t *member_list)`
+
   equal(parsePrototype(source), {
     name: 'cpg_totem_confchg_fn_t',
     result: 'void',
@@ -162,17 +160,17 @@ test('arrays and pointers to pointers are parsed as `void *`', () => {
   equal(parsePrototype('cs_error_t f (void **context, uint32_t list[])').parameters, ['void *', 'void *'])
 })
 
-test('an unknown type is refused, and the error names it', () => {
+test('an unknown type is rejected, and the error names it', () => {
   throws(() => parsePrototype('cs_error_t f (wchar_t letter)'), /The C type "wchar_t" is unknown/)
   throws(() => parsePrototype('ptrdiff_t f (int n)'), /The C type "ptrdiff_t" is unknown/)
   throws(() => parsePrototype('void *f (int n)'), /The C type "void \*" is unknown/)
 })
 
-test('an unknown structure that is passed by value is refused', () => {
+test('an unknown structure that is passed by value is rejected', () => {
   throws(() => parsePrototype('int f (struct cpg_name name)'), /"struct cpg_name" is unknown/)
 })
 
-test('text that is not a prototype is refused', () => {
+test('a string that is not a prototype is rejected', () => {
   throws(() => parsePrototype('cpg_leave'), /not a C prototype: cpg_leave/)
 })
 

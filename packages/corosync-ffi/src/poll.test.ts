@@ -14,11 +14,11 @@ const quietMs = 300
 const folder = mkdtempSync(join(tmpdir(), 'quorate-poll-'))
 process.on('exit', () => rmSync(folder, { recursive: true }))
 
-let fifos = 0
+let fifoCount = 0
 
 /** Returns one descriptor for both ends of a pipe. */
 function openPipe(): number {
-  const path = join(folder, String(++fifos))
+  const path = join(folder, String(++fifoCount))
   spawnSync('mkfifo', [path])
   return openSync(path, 'r+')
 }
@@ -30,17 +30,17 @@ for (const on of ['loop', 'thread'] as const) {
 
   watching('calls back when there is something to read', async () => {
     const fd = openPipe()
-    let read = 0
-    const watch = watchReadable(fd, () => (read += drain(fd)), on)
+    let bytesRead = 0
+    const watch = watchReadable(fd, () => (bytesRead += drain(fd)), on)
 
     await sleep(20)
-
-    is(read, 0)
+    is(bytesRead, 0)
 
     writeSync(fd, 'abc')
-    await waitUntil(() => read === 3)
+    await waitUntil(() => bytesRead === 3)
     writeSync(fd, 'de')
-    await waitUntil(() => read === 5)
+    await waitUntil(() => bytesRead === 5)
+
     watch.close()
     closeSync(fd)
   })
@@ -49,29 +49,32 @@ for (const on of ['loop', 'thread'] as const) {
     const fd = openPipe()
     let calls = 0
     const watch = watchReadable(fd, () => calls++, on)
+
     writeSync(fd, 'abc')
     await waitUntil(() => calls > 3)
+
     watch.close()
     closeSync(fd)
   })
 
   watching('does not call back between stop and start', async () => {
     const fd = openPipe()
-    let calls = 0
-    const watch = watchReadable(fd, () => (calls += drain(fd)), on)
+    let bytesRead = 0
+    const watch = watchReadable(fd, () => (bytesRead += drain(fd)), on)
 
     watch.stop()
     writeSync(fd, 'a')
     await sleep(quietMs)
-
-    is(calls, 0)
+    is(bytesRead, 0)
 
     watch.start()
-    await waitUntil(() => calls === 1)
+    await waitUntil(() => bytesRead === 1)
+
     watch.stop()
     watch.start()
     writeSync(fd, 'a')
-    await waitUntil(() => calls === 2)
+    await waitUntil(() => bytesRead === 2)
+
     watch.close()
     closeSync(fd)
   })
@@ -134,21 +137,23 @@ for (const on of ['loop', 'thread'] as const) {
 
     writeSync(fd, 'a')
     const [error] = await once(process, 'uncaughtException')
-
     match((error as Error).message, 'thrown in the callback')
 
     writeSync(fd, 'b')
     await waitUntil(() => calls === 2)
+
     watch.close()
     closeSync(fd)
   })
 
-  watching('works with many descriptors at once', async () => {
+  watching('watches many descriptors concurrently', async () => {
     const seen = new Set<number>()
     const pipes = Array.from({ length: 12 }, openPipe)
     const watches = pipes.map((fd) => watchReadable(fd, () => seen.add(fd) && drain(fd), on))
+
     for (const fd of pipes) writeSync(fd, 'a')
     await waitUntil(() => seen.size === pipes.length)
+
     for (const watch of watches) watch.close()
     await sleep(quietMs)
     for (const fd of pipes) closeSync(fd)
@@ -158,8 +163,8 @@ for (const on of ['loop', 'thread'] as const) {
    * Runs `code` with a `watch` in its own process. Returns 'closed' if the process lived until the watch was
    * closed.
    */
-  const runAlone = (code: string): string => {
-    const program = `
+  const runInChild = (code: string): string => {
+    const script = `
       import { openSync } from 'node:fs'
       import { watchReadable } from ${JSON.stringify(new URL('./poll.ts', import.meta.url).href)}
       const watch = watchReadable(openSync(process.argv[1], 'r+'), () => {}, '${on}')
@@ -168,7 +173,7 @@ for (const on of ['loop', 'thread'] as const) {
 
     spawnSync('mkfifo', [join(folder, 'alone')])
 
-    const args = [...process.execArgv, '--input-type=module', '-e', program, join(folder, 'alone')]
+    const args = [...process.execArgv, '--input-type=module', '-e', script, join(folder, 'alone')]
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
     is(status, 0, stderr)
 
@@ -176,7 +181,7 @@ for (const on of ['loop', 'thread'] as const) {
   }
 
   watching('keeps the process alive until it is closed', () => {
-    is(runAlone('closeAfter(500)'), 'closed')
+    is(runInChild('closeAfter(500)'), 'closed')
   })
 
   watching.run()

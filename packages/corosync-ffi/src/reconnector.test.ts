@@ -5,7 +5,7 @@ import { equal, is, ok } from 'uvu/assert'
 import { CorosyncError } from './errors.ts'
 import { Reconnector } from './reconnector.ts'
 
-const gone = (): CorosyncError => new CorosyncError('CS_ERR_LIBRARY', 'cmap_dispatch')
+const daemonGone = (): CorosyncError => new CorosyncError('CS_ERR_LIBRARY', 'cmap_dispatch')
 
 /** Behaviour of `connect` and `resume` in one attempt to connect. By default, they succeed. */
 interface ConnectionPlan {
@@ -13,33 +13,34 @@ interface ConnectionPlan {
   resume?: () => Promise<void>
 }
 
-function reconnectorWith(...attempts: ConnectionPlan[]) {
+function createReconnector(...plans: ConnectionPlan[]) {
   const events: string[] = []
-  const ends: ((error: Error) => void)[] = []
-  let begun = 0
-  const attempt = (): ConnectionPlan => attempts[Math.min(begun, attempts.length) - 1] ?? {}
+  const endCallbacks: ((error: Error) => void)[] = []
+  let attemptCount = 0
+  const currentPlan = (): ConnectionPlan => plans[Math.min(attemptCount, plans.length) - 1] ?? {}
+
   const reconnector = new Reconnector({
     async connect(ended) {
-      begun++
-      await attempt().connect?.()
-      ends.push(ended)
-      const name = begun
-      events.push(`begun ${name}`)
-      return { close: async () => void events.push(`closed ${name}`) }
+      attemptCount++
+      await currentPlan().connect?.()
+      endCallbacks.push(ended)
+      const id = attemptCount
+      events.push(`begun ${id}`)
+      return { close: async () => void events.push(`closed ${id}`) }
     },
-    resume: async () => attempt().resume?.(),
+    resume: async () => currentPlan().resume?.(),
     down: (error) => void events.push(`down ${(error as CorosyncError).code ?? error.message}`),
     up: () => void events.push('up'),
   })
 
-  return { reconnector, events, end: () => ends.at(-1)?.(gone()) }
+  return { reconnector, events, disconnect: () => endCallbacks.at(-1)?.(daemonGone()) }
 }
 
-test('a connection that ends is replaced by a new one', async () => {
-  const { reconnector, events, end } = reconnectorWith({})
+test('a lost connection is replaced by a new one', async () => {
+  const { reconnector, events, disconnect } = createReconnector({})
 
   await reconnector.open()
-  end()
+  disconnect()
   is(reconnector.current, undefined)
 
   await waitUntil(() => events.includes('up'))
@@ -50,7 +51,7 @@ test('a connection that ends is replaced by a new one', async () => {
 })
 
 test('if the first connection fails, `open` fails and does not try again', async () => {
-  const failing = reconnectorWith({ connect: () => Promise.reject(gone()) })
+  const failing = createReconnector({ connect: () => Promise.reject(daemonGone()) })
 
   is(await failing.reconnector.open().catch(({ code }) => code), 'CS_ERR_LIBRARY')
 
@@ -58,15 +59,16 @@ test('if the first connection fails, `open` fails and does not try again', async
   equal(failing.events, [])
 })
 
-// The user of a channel learns during `resume` that it is a member again. It must also learn that this is
-// over.
-for (const how of ['ends', 'fails'] as const) {
-  test(`a new connection that ${how} during \`resume\` is reported, even with the same error as before`, async () => {
-    const resume = async (): Promise<void> => (how === 'ends' ? end() : Promise.reject(gone()))
-    const { reconnector, events, end } = reconnectorWith({}, { resume }, {})
+// During `resume`, a channel tells its user that it has rejoined, so the user must also be told if that
+// connection is lost.
+for (const outcome of ['ends', 'fails'] as const) {
+  test(`a new connection that ${outcome} during \`resume\` is reported, even with the same error as before`, async () => {
+    const resume = async (): Promise<void> =>
+      outcome === 'ends' ? disconnect() : Promise.reject(daemonGone())
+    const { reconnector, events, disconnect } = createReconnector({}, { resume }, {})
 
     await reconnector.open()
-    end()
+    disconnect()
     await waitUntil(() => events.includes('up'))
     await reconnector.close()
 
@@ -74,20 +76,20 @@ for (const how of ['ends', 'fails'] as const) {
   })
 }
 
-test('attempts go on after errors, and each kind of error is reported once', async () => {
-  const refuse = (code: 'CS_ERR_LIBRARY' | 'CS_ERR_ACCESS') => ({
+test('reconnecting continues after errors, and each kind of error is reported once', async () => {
+  const failWith = (code: 'CS_ERR_LIBRARY' | 'CS_ERR_ACCESS') => ({
     connect: () => Promise.reject(new CorosyncError(code, 'cmap_initialize')),
   })
-  const { reconnector, events, end } = reconnectorWith(
+  const { reconnector, events, disconnect } = createReconnector(
     {},
-    refuse('CS_ERR_LIBRARY'),
-    refuse('CS_ERR_ACCESS'),
-    refuse('CS_ERR_ACCESS'),
+    failWith('CS_ERR_LIBRARY'),
+    failWith('CS_ERR_ACCESS'),
+    failWith('CS_ERR_ACCESS'),
     {},
   )
 
   await reconnector.open()
-  end()
+  disconnect()
   await waitUntil(() => events.includes('up'))
 
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'down CS_ERR_ACCESS', 'begun 5', 'up'])
@@ -96,13 +98,13 @@ test('attempts go on after errors, and each kind of error is reported once', asy
 })
 
 test('a connection that ends or fails during `resume` is replaced once', async () => {
-  let end: () => void = () => undefined
-  const all = reconnectorWith(
+  let disconnect: () => void = () => undefined
+  const fixture = createReconnector(
     {},
     {
       resume: async () => {
-        end()
-        throw gone()
+        disconnect()
+        throw daemonGone()
       },
     },
     {
@@ -110,16 +112,16 @@ test('a connection that ends or fails during `resume` is replaced once', async (
         throw new Error('another error')
       },
     },
-    { resume: async () => end() },
+    { resume: async () => disconnect() },
     {},
   )
 
-  end = all.end
-  await all.reconnector.open()
-  all.end()
-  await waitUntil(() => all.events.includes('up'))
+  disconnect = fixture.disconnect
+  await fixture.reconnector.open()
+  fixture.disconnect()
+  await waitUntil(() => fixture.events.includes('up'))
 
-  equal(all.events, [
+  equal(fixture.events, [
     'begun 1',
     'down CS_ERR_LIBRARY',
     'closed 1',
@@ -136,7 +138,7 @@ test('a connection that ends or fails during `resume` is replaced once', async (
     'up',
   ])
 
-  await all.reconnector.close()
+  await fixture.reconnector.close()
 })
 
 test('close waits for an attempt in flight, and closes its connection', async () => {
@@ -149,11 +151,12 @@ test('close waits for an attempt in flight, and closes its connection', async ()
     attempted = true
     return held
   }
-  const { reconnector, events, end } = reconnectorWith({}, { connect })
+  const { reconnector, events, disconnect } = createReconnector({}, { connect })
 
   await reconnector.open()
-  end()
+  disconnect()
   await waitUntil(() => attempted)
+
   const closed = reconnector.close()
   proceed()
   await closed
@@ -162,17 +165,18 @@ test('close waits for an attempt in flight, and closes its connection', async ()
   equal(events, ['begun 1', 'down CS_ERR_LIBRARY', 'closed 1', 'begun 2', 'closed 2'])
 })
 
-test('close waits 2 seconds for an attempt that does not end', async () => {
+test('close waits 2 seconds for an attempt that hangs', async () => {
   let attempted = false
   const connect = (): Promise<void> => {
     attempted = true
     return new Promise(() => undefined)
   }
-  const { reconnector, end } = reconnectorWith({}, { connect })
+  const { reconnector, disconnect } = createReconnector({}, { connect })
 
   await reconnector.open()
-  end()
+  disconnect()
   await waitUntil(() => attempted)
+
   const startMs = performance.now()
   await reconnector.close()
 

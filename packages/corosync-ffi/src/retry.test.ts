@@ -3,11 +3,11 @@ import { equal, is, match } from 'uvu/assert'
 import { CorosyncError } from './errors.ts'
 import { tryAgain } from './retry.ts'
 
-/** A time limit that is never reached. */
+/** A timeout that is never reached. */
 const hourMs = 3_600_000
 const busy = (): CorosyncError => new CorosyncError('CS_ERR_TRY_AGAIN', 'cpg_join')
 
-test('an attempt is repeated while it fails with CS_ERR_TRY_AGAIN', async () => {
+test('an attempt is retried while it fails with CS_ERR_TRY_AGAIN', async () => {
   let attempts = 0
 
   const value = await tryAgain(hourMs, () => {
@@ -20,24 +20,25 @@ test('an attempt is repeated while it fails with CS_ERR_TRY_AGAIN', async () => 
 
 test('a rejected promise counts as a failed attempt', async () => {
   let attempts = 0
-
   const attempt = async (): Promise<number> => (++attempts < 2 ? Promise.reject(busy()) : attempts)
 
   is(await tryAgain(hourMs, attempt), 2)
 })
 
-test('any other error is thrown at once', async () => {
+test('any other error is thrown immediately', async () => {
   for (const error of [new CorosyncError('CS_ERR_EXIST', 'cpg_join'), new Error('CS_ERR_TRY_AGAIN')]) {
     let attempts = 0
+
     const thrown = await tryAgain(hourMs, () => {
       attempts++
       throw error
     }).catch((reason: unknown) => reason)
+
     equal([thrown, attempts], [error, 1])
   }
 })
 
-test('after the time limit, CS_ERR_TRY_AGAIN is thrown and names the limit', async () => {
+test('after the timeout, CS_ERR_TRY_AGAIN is thrown with the timeout in its message', async () => {
   const error = await tryAgain(60, () => {
     throw busy()
   }).catch((reason: unknown) => reason)

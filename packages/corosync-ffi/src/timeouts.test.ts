@@ -3,13 +3,13 @@ import { test } from 'uvu'
 import { is } from 'uvu/assert'
 import { within } from './timeouts.ts'
 
-test('`within` returns the replacement if the work takes too long', async () => {
+test('`within` returns the fallback if the work takes too long', async () => {
   is(await within(1, new Promise(() => {}), () => 'late'), 'late')
 })
 
-test('`within` returns a result that arrived in time, even if it is read after the time limit', async () => {
-  // After the loop, both the time limit and `work` are due. Because of `await turn()`, Node.js handles the
-  // time limit first. `within` must still return the result of `work`.
+test('`within` returns a result that arrived in time, even if it is read after the timeout', async () => {
+  // After the loop, both the timeout and `work` are due. Because of `await turn()`, Node.js handles the
+  // timeout first. `within` must still return the result of `work`.
   await turn()
   const work = turn('in time')
   const response = within(1, work, () => 'late')

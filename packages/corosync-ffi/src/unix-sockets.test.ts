@@ -8,12 +8,12 @@ import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
 import { encodeUnixAddress, sendUnixDatagram, unixListener } from './unix-sockets.ts'
 
-test('the address of a path ends with a NUL, and that of an abstract name begins with one', () => {
+test('a path address ends with a NUL, and an abstract address starts with one', () => {
   equal([...encodeUnixAddress('/x')].slice(2), [47, 120, 0])
   equal([...encodeUnixAddress('@x')].slice(2), [0, 120])
 })
 
-test('a name that is too long is refused', () => {
+test('a name that is too long is rejected', () => {
   throws(() => encodeUnixAddress(`/${'x'.repeat(107)}`), /has 108 bytes, and at most 107/)
   is(encodeUnixAddress(`@${'x'.repeat(107)}`).length, 110)
 })
@@ -49,11 +49,13 @@ test('unixListener identifies the listening process before that process has acce
   is(unixListener(`@${name}`), null)
 })
 
-test('unixListener throws instead of waiting if the queue of connections is full', async () => {
+test('unixListener throws instead of waiting if the listen backlog is full', async () => {
   const server = await listen(1)
+
   throws(() => {
     for (;;) unixListener(`@${name}`)
   }, /EAGAIN/)
+
   server.close()
 })
 

@@ -15,11 +15,11 @@ import { Reassembly } from './reassembly.ts'
 const encodedFragment = (number: number, index: number, count: number, part: string): Buffer =>
   Buffer.concat([encodeFragmentHeader(number, index, count), Buffer.from(part)])
 
-const pack = (...texts: string[]): Buffer =>
+const pack = (...messages: string[]): Buffer =>
   Buffer.from(
     encodePack(
       Buffer.alloc(1000),
-      texts.map((text) => Buffer.from(text)),
+      messages.map((text) => Buffer.from(text)),
     ),
   )
 
@@ -34,7 +34,7 @@ function randomNumbers(seed: number): () => number {
   }
 }
 
-test('each header has the length that its constant says', () => {
+test('the header lengths match their constants', () => {
   equal([wholeHeader.length, encodeFragmentHeader(1, 2, 3).length], [wholeHeaderBytes, fragmentHeaderBytes])
 })
 
@@ -75,7 +75,7 @@ test('a pack has a fixed format and may contain empty messages', () => {
   }
 })
 
-test('a pack is refused unless its messages fill it exactly', () => {
+test('a pack is rejected unless its messages fill it exactly', () => {
   const whole = pack('hello', 'x')
 
   const validLengths = [pack().length, pack('hello').length, whole.length]
@@ -83,9 +83,9 @@ test('a pack is refused unless its messages fill it exactly', () => {
     is(decodeFrame(whole.subarray(0, length)) !== undefined, validLengths.includes(length), `${length} bytes`)
   }
 
-  const beyond = pack('hello')
-  beyond.writeUInt32LE(2 ** 32 - 1, 4)
-  is(decodeFrame(beyond), undefined)
+  const overlong = pack('hello')
+  overlong.writeUInt32LE(2 ** 32 - 1, 4)
+  is(decodeFrame(overlong), undefined)
 })
 
 test('a frame is decoded from any offset of a larger buffer', () => {
@@ -105,7 +105,7 @@ test('decoding copies nothing', () => {
   is(frame?.type === 'whole' && Buffer.from(frame.bytes).toString(), 'jello')
 })
 
-test('messages of other programs are refused', () => {
+test('messages from other applications are rejected', () => {
   const foreign = ['', 'Q', 'Qc', 'Qc\x01', 'Qc\x02\0hello', 'Qx\x01\0', 'hello', 'Qc\x01\x02hello']
   for (const text of foreign) is(decodeFrame(Buffer.from(text, 'latin1')), undefined, JSON.stringify(text))
 })
@@ -118,7 +118,9 @@ test('a fragment is ignored if its index is too high, its part is empty or its h
   ] as const) {
     is(decodeFrame(encodedFragment(1, index, count, 'part')), undefined)
   }
+
   is(decodeFrame(encodedFragment(1, 0, 2, '')), undefined)
+
   for (let length = 4; length < fragmentHeaderBytes; length++) {
     is(decodeFrame(encodedFragment(1, 0, 2, 'part').subarray(0, length)), undefined)
   }
@@ -148,10 +150,10 @@ const fragment = (number: number, index: number, count: number, part: string): F
   part: Buffer.from(part),
 })
 
-/** Adds fragments that `from` has sent. Returns the results of `add` as text. */
+/** Adds fragments sent by `from`, and returns the results of `add` as strings. */
 function addAll(reassembly: Reassembly, from: Member, ...fragments: Fragment[]): (string | undefined)[] {
   return fragments
-    .map((one) => reassembly.add(from, one))
+    .map((next) => reassembly.add(from, next))
     .map((bytes) => bytes && Buffer.from(bytes).toString())
 }
 
@@ -166,7 +168,7 @@ test('the last fragment completes the message', () => {
   is(reassembly.bytes, 0)
 })
 
-test('a message of one fragment is complete at once', () => {
+test('a single-fragment message is complete immediately', () => {
   equal(addAll(new Reassembly(100), ann, fragment(1, 0, 1, 'all')), ['all'])
 })
 
@@ -206,10 +208,9 @@ test('a reset drops unfinished messages, and their remaining fragments are ignor
 
 test('a message completes if it is sent again from its first fragment', () => {
   const reassembly = new Reassembly(100)
+  const resent = [fragment(1, 1, 2, 'x'), fragment(2, 0, 2, 'a'), fragment(2, 1, 2, 'A')]
 
-  const again = [fragment(1, 1, 2, 'x'), fragment(2, 0, 2, 'a'), fragment(2, 1, 2, 'A')]
-
-  equal(addAll(reassembly, ann, ...again), [undefined, undefined, 'aA'])
+  equal(addAll(reassembly, ann, ...resent), [undefined, undefined, 'aA'])
 })
 
 test('the first fragment of a message drops the unfinished message of the same sender', () => {
@@ -233,7 +234,6 @@ test('the first fragment of a message drops the unfinished message of the same s
 test('a message with a missing fragment does not complete', () => {
   for (const indexes of [[1], [1, 2], [0, 2], [0, 2, 1], [0, 0, 2], [0, 1, 1, 2]]) {
     const reassembly = new Reassembly(100)
-
     const fragments = indexes.map((index) => fragment(1, index, 3, 'a'))
 
     equal(
@@ -268,14 +268,14 @@ test('a huge fragment count reserves no memory', () => {
 
 test('a message of too many tiny fragments is dropped', () => {
   const reassembly = new Reassembly(1_000_000)
-  let held = 0
+  let peakBytes = 0
 
   for (let index = 0; index < 2000; index++) {
     reassembly.add(ann, fragment(1, index, 2 ** 32 - 1, 'a'))
-    held = Math.max(held, reassembly.bytes)
+    peakBytes = Math.max(peakBytes, reassembly.bytes)
   }
 
-  ok(held < 400, `${held} parts were held`)
+  ok(peakBytes < 400, `${peakBytes} parts were held`)
   is(reassembly.bytes, 0)
 })
 

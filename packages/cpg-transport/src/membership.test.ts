@@ -40,11 +40,11 @@ class LateCpg {
   }
 }
 
-/** Runs `work` with timers that fire at once. */
-async function inNoTime<T>(work: () => Promise<T>): Promise<T> {
+/** Runs `work` with timers that fire immediately. */
+async function withInstantTimers<T>(work: () => Promise<T>): Promise<T> {
   const { setTimeout } = globalThis
-  globalThis.setTimeout = ((act: (value: unknown) => void, _ms: number, value: unknown) =>
-    setTimeout(act, 0, value)) as typeof setTimeout
+  globalThis.setTimeout = ((callback: (value: unknown) => void, _ms: number, value: unknown) =>
+    setTimeout(callback, 0, value)) as typeof setTimeout
   return work().finally(() => {
     globalThis.setTimeout = setTimeout
   })
@@ -56,6 +56,7 @@ test('a join that timed out reports nothing, even if a view arrives before the h
 
   Cpg.open = async (handlers = {}) => new LateCpg(handlers) as unknown as Cpg
   Quorum.open = async () => ({ type: 'set', track() {}, async close() {} }) as unknown as Quorum
+
   const reported: (TransportEvent['type'] | 'joined' | 'ended')[] = []
   const listener = {
     joined: () => void reported.push('joined'),
@@ -65,10 +66,9 @@ test('a join that timed out reports nothing, even if a view arrives before the h
 
   try {
     const membership = await Membership.open(options, listener)
+    const failure = await withInstantTimers(() => membership.join('g').catch(String))
 
-    const failed = await inNoTime(() => membership.join('g').catch(String))
-
-    match(String(failed), /No view arrived within 30 s/)
+    match(String(failure), /No view arrived within 30 s/)
 
     await membership.close()
   } finally {
@@ -79,23 +79,22 @@ test('a join that timed out reports nothing, even if a view arrives before the h
   equal(reported, [])
 })
 
-test('a confchg belongs to a ring change if it reports nodes that came or went', () => {
-  const listed = (reason: CpgReason) => ({ ...self, reason })
+test('a confchg belongs to a ring change if it reports nodes that went up or down', () => {
+  const withReason = (reason: CpgReason) => ({ ...self, reason })
+  const change = (reason: CpgReason) => ({ group: 'g', members: [], joined: [], left: [withReason(reason)] })
 
-  const change = (reason: CpgReason) => ({ group: 'g', members: [], joined: [], left: [listed(reason)] })
   for (const reason of ['NODEDOWN', 'NODEUP'] as const) is(toGroupChange(change(reason)).ringChanging, true)
   for (const reason of ['JOIN', 'LEAVE', 'PROCDOWN'] as const) {
     is(toGroupChange(change(reason)).ringChanging, false)
   }
 
-  const both = { group: 'g', members: [], joined: [listed('NODEUP')], left: [listed('NODEDOWN')] }
+  const both = { group: 'g', members: [], joined: [withReason('NODEUP')], left: [withReason('NODEDOWN')] }
   const { joined, left } = toGroupChange(both)
-  equal([joined, left], [[listed('NODEUP')], [{ ...self, reason: 'node-lost' }]])
+  equal([joined, left], [[withReason('NODEUP')], [{ ...self, reason: 'node-lost' }]])
 })
 
 test("Corosync's reason for a departure is converted to a `LeaveReason`", () => {
   const reasons = ['LEAVE', 'PROCDOWN', 'NODEDOWN', 'UNDEFINED'] as const
-
   const left = reasons.map((reason) => ({ ...self, reason }))
 
   equal(
@@ -105,9 +104,9 @@ test("Corosync's reason for a departure is converted to a `LeaveReason`", () => 
 })
 
 /** Number of handles that were not freed yet. */
-let handles = 0
+let openHandles = 0
 
-/** A handle whose daemon refuses messages until `hasRoom`. */
+/** A handle whose daemon rejects messages until `hasRoom` is set. */
 class BusyCpg {
   readonly self = self
   readonly atomicBytesMax = 1000
@@ -116,7 +115,7 @@ class BusyCpg {
   readonly #handlers: CpgHandlers
 
   constructor(handlers: CpgHandlers) {
-    handles += 1
+    openHandles += 1
     this.#handlers = handlers
   }
 
@@ -143,7 +142,7 @@ class BusyCpg {
 
   #free = (): void => {
     this.#free = () => {}
-    handles -= 1
+    openHandles -= 1
   }
 }
 
@@ -177,14 +176,14 @@ test('a join that cannot open one of its handles frees the others', async () => 
   const { open } = Quorum
 
   Quorum.open = () => Promise.reject(new Error('The daemon has died.'))
-  const failed = await CpgChannel.join('g', options, () => {})
+  const failure = await CpgChannel.join('g', options, () => {})
     .catch(String)
     .finally(() => {
       Quorum.open = open
     })
 
-  match(String(failed), /The daemon has died/)
-  is(handles, 0)
+  match(String(failure), /The daemon has died/)
+  is(openHandles, 0)
 })
 
 test('a channel that is closing does not report room for new messages', async () => {
@@ -226,7 +225,7 @@ test('closing a channel during a rejoin frees all handles, even if the daemon th
 
   cpg.expel()
   await closed
-  await waitUntil(() => handles === 0)
+  await waitUntil(() => openHandles === 0)
 })
 
 test('a retry timer that is started twice makes one attempt, and can be started again', async () => {
@@ -256,20 +255,20 @@ test('a retry timer that is stopped makes no attempt', async () => {
   is(calls, 0)
 })
 
-test('the pauses of a retry timer double, up to 20 ms', async () => {
-  const calledMs: number[] = []
+test("a retry timer's delay doubles, up to 20 ms", async () => {
+  const callTimesMs: number[] = []
   const timer = new RetryTimer(() => {
-    calledMs.push(performance.now())
-    if (calledMs.length < 6) timer.start()
+    callTimesMs.push(performance.now())
+    if (callTimesMs.length < 6) timer.start()
   })
-  const beginMs = performance.now()
+  const startMs = performance.now()
 
   timer.start()
-  await waitUntil(() => calledMs.length >= 6)
+  await waitUntil(() => callTimesMs.length >= 6)
 
-  // The pauses are 1 + 2 + 4 + 8 + 16 + 20 ms, but each timer may fire a millisecond early.
-  const tookMs = performance.now() - beginMs
-  ok(tookMs >= 45, `six attempts within ${tookMs} ms`)
+  // The delays are 1 + 2 + 4 + 8 + 16 + 20 ms, but each timer may fire a millisecond early.
+  const elapsedMs = performance.now() - startMs
+  ok(elapsedMs >= 45, `six attempts within ${elapsedMs} ms`)
 
   timer.stop()
 })

@@ -9,7 +9,7 @@ import { SendQueue, type SendQueueLimits } from './send-queue.ts'
 const atomicBytesMax = fragmentHeaderBytes + 4
 const wholeBytesMax = atomicBytesMax - wholeHeaderBytes
 
-/** A simulated daemon with a send queue. It accepts `room` CPG messages, and refuses later ones. */
+/** A simulated daemon with a send queue. It accepts `room` CPG messages, and rejects later ones. */
 class Daemon {
   room = Number.POSITIVE_INFINITY
   attempts = 0
@@ -18,14 +18,20 @@ class Daemon {
    * Accepted CPG messages: a whole message as its text, a fragment as number:index/count=part, a pack as
    * text+text.
    */
-  readonly taken: string[] = []
+  readonly accepted: string[] = []
 
   readonly fragments: Fragment[] = []
   readonly queue: SendQueue
 
   constructor(limits: Partial<SendQueueLimits> = {}) {
-    const all = { atomicBytesMax, packBytesMax: 0, queueBytesMax: 1000, queueMessagesMax: 1000, ...limits }
-    this.queue = new SendQueue((buffers) => this.#multicast(Buffer.concat(buffers)), all)
+    const queueLimits = {
+      atomicBytesMax,
+      packBytesMax: 0,
+      queueBytesMax: 1000,
+      queueMessagesMax: 1000,
+      ...limits,
+    }
+    this.queue = new SendQueue((buffers) => this.#multicast(Buffer.concat(buffers)), queueLimits)
   }
 
   send(text: string): boolean {
@@ -34,15 +40,16 @@ class Daemon {
 
   #multicast(bytes: Buffer): boolean {
     this.attempts++
-    if (this.taken.length >= this.room) return false
-    const frame = decodeFrame(bytes)
-    if (frame?.type === 'whole') this.taken.push(Buffer.from(frame.bytes).toString())
-    if (frame?.type === 'pack') this.taken.push(frame.messages.map((bytes) => Buffer.from(bytes)).join('+'))
+    if (this.accepted.length >= this.room) return false
 
+    const frame = decodeFrame(bytes)
+    if (frame?.type === 'whole') this.accepted.push(Buffer.from(frame.bytes).toString())
+    if (frame?.type === 'pack')
+      this.accepted.push(frame.messages.map((bytes) => Buffer.from(bytes)).join('+'))
     if (frame?.type === 'fragment') {
       this.fragments.push(frame)
       const { number, index, count, part } = frame
-      this.taken.push(`${number}:${index}/${count}=${Buffer.from(part)}`)
+      this.accepted.push(`${number}:${index}/${count}=${Buffer.from(part)}`)
     }
 
     return true
@@ -50,49 +57,49 @@ class Daemon {
 }
 
 const long = 'abcdefghijklmnopq'
-const attempt = ['1:0/5=abcd', '1:1/5=efgh', '1:2/5=ijkl', '1:3/5=mnop', '1:4/5=q']
+const longFragments = ['1:0/5=abcd', '1:1/5=efgh', '1:2/5=ijkl', '1:3/5=mnop', '1:4/5=q']
 const firstFragment = { number: 1, index: 0 }
 const lastFragment = { number: 1, index: 4 }
 
-test('a message that fits into one CPG message is sent at once', () => {
+test('a message that fits into one CPG message is sent immediately', () => {
   const daemon = new Daemon()
 
   is(daemon.send(''), true)
   is(daemon.send('x'.repeat(wholeBytesMax)), true)
-  equal(daemon.taken, ['', 'x'.repeat(wholeBytesMax)])
+  equal(daemon.accepted, ['', 'x'.repeat(wholeBytesMax)])
   is(daemon.queue.empty, true)
 })
 
-test('messages that the daemon refuses wait and keep their order', () => {
+test('messages that the daemon rejects are queued in order', () => {
   const daemon = new Daemon()
 
   daemon.room = 1
   for (const text of ['a', 'b', 'c']) is(daemon.send(text), true)
-  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [['a'], false, true])
+  equal([daemon.accepted, daemon.queue.empty, daemon.queue.needsFlush], [['a'], false, true])
 
   daemon.room = 2
   daemon.queue.flush()
-  equal([daemon.taken, daemon.queue.needsFlush], [['a', 'b'], true])
+  equal([daemon.accepted, daemon.queue.needsFlush], [['a', 'b'], true])
 
   daemon.room = 9
   is(daemon.send('d'), true)
-  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [['a', 'b', 'c', 'd'], true, false])
+  equal([daemon.accepted, daemon.queue.empty, daemon.queue.needsFlush], [['a', 'b', 'c', 'd'], true, false])
 })
 
 test('the queue copies a message that must wait, so the caller can reuse its buffer', () => {
   const daemon = new Daemon()
-
   daemon.room = 0
+
   const bytes = Buffer.from('abc')
   daemon.queue.send(bytes)
   bytes.fill('x')
   daemon.room = 1
   daemon.queue.flush()
 
-  equal(daemon.taken, ['abc'])
+  equal(daemon.accepted, ['abc'])
 })
 
-test('a full queue refuses messages until it has room', () => {
+test('a full queue rejects messages until it has room', () => {
   for (const limits of [{ queueMessagesMax: 2 }, { queueBytesMax: 6 }]) {
     const daemon = new Daemon(limits)
 
@@ -108,13 +115,12 @@ test('a full queue refuses messages until it has room', () => {
 
     daemon.room = 9
     daemon.queue.flush()
-    equal(daemon.taken, ['aaa', 'bbb', 'ddd'])
+    equal(daemon.accepted, ['aaa', 'bbb', 'ddd'])
   }
 })
 
 test('an empty queue accepts a message of any size', () => {
   const daemon = new Daemon({ queueBytesMax: 1, queueMessagesMax: 1 })
-
   daemon.room = 0
 
   equal([daemon.send('xyz'), daemon.send('a')], [true, false])
@@ -122,27 +128,27 @@ test('an empty queue accepts a message of any size', () => {
 
 test('the queue reports room once it is half empty, in messages and in bytes', () => {
   const daemon = new Daemon({ queueMessagesMax: 4, queueBytesMax: 100 })
-
   daemon.room = 0
   for (const text of ['a', 'b', 'c', 'd']) daemon.send(text)
-  const roomy = [1, 2, 3, 4].map((room) => {
+
+  const hasRoom = [1, 2, 3, 4].map((room) => {
     daemon.room = room
     daemon.queue.flush()
     return daemon.queue.hasRoomFor(1)
   })
 
-  equal(roomy, [false, true, true, true])
+  equal(hasRoom, [false, true, true, true])
 
   daemon.send('x'.repeat(16))
   is(daemon.queue.hasRoomFor(1), true)
 
-  const bytes = new Daemon({ queueMessagesMax: 100, queueBytesMax: 20 })
-  bytes.room = 0
-  bytes.send('x'.repeat(11))
-  is(bytes.queue.hasRoomFor(1), false)
+  const byteLimited = new Daemon({ queueMessagesMax: 100, queueBytesMax: 20 })
+  byteLimited.room = 0
+  byteLimited.send('x'.repeat(11))
+  is(byteLimited.queue.hasRoomFor(1), false)
 })
 
-test('the queue reports no room for a message that it would refuse', () => {
+test('the queue reports no room for a message that it would reject', () => {
   const daemon = new Daemon({ queueBytesMax: 20 })
 
   daemon.room = 1
@@ -158,19 +164,19 @@ test('the queue reports no room for a message that it would refuse', () => {
 
 test('thousands of waiting messages are sent in order', () => {
   const daemon = new Daemon({ queueMessagesMax: 5000, queueBytesMax: 1e6 })
-
   daemon.room = 0
-  const texts = Array.from({ length: 5000 }, (_, i) => String(i))
-  for (const text of texts) daemon.send(text)
+
+  const messages = Array.from({ length: 5000 }, (_, i) => String(i))
+  for (const text of messages) daemon.send(text)
   for (daemon.room = 7; !daemon.queue.empty; daemon.room += 7) daemon.queue.flush()
 
-  equal(daemon.taken, texts)
+  equal(daemon.accepted, messages)
 })
 
 test('a long message is sent in as few fragments as possible', () => {
   const daemon = new Daemon()
   is(daemon.send(long), true)
-  equal(daemon.taken, attempt)
+  equal(daemon.accepted, longFragments)
 })
 
 test('later messages wait until the last fragment was delivered', () => {
@@ -178,25 +184,25 @@ test('later messages wait until the last fragment was delivered', () => {
 
   daemon.send(long)
   daemon.send('after')
-  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [attempt, false, false])
+  equal([daemon.accepted, daemon.queue.empty, daemon.queue.needsFlush], [longFragments, false, false])
 
   for (let i = 0; i < 4; i++) daemon.queue.handleOwnFragment({ number: 1, index: i }, false)
-  equal(daemon.taken, attempt)
+  equal(daemon.accepted, longFragments)
 
   daemon.queue.handleOwnFragment(lastFragment, true)
-  equal([daemon.taken, daemon.queue.empty], [[...attempt, 'after'], true])
+  equal([daemon.accepted, daemon.queue.empty], [[...longFragments, 'after'], true])
 })
 
-test('a long message pauses while the daemon refuses fragments', () => {
+test('a long message pauses while the daemon rejects fragments', () => {
   const daemon = new Daemon()
 
   daemon.room = 2
   daemon.send(long)
-  equal([daemon.taken.length, daemon.queue.needsFlush], [2, true])
+  equal([daemon.accepted.length, daemon.queue.needsFlush], [2, true])
 
   daemon.room = 9
   daemon.queue.flush()
-  equal([daemon.taken, daemon.queue.needsFlush], [attempt, false])
+  equal([daemon.accepted, daemon.queue.needsFlush], [longFragments, false])
 })
 
 test('a long message counts as queued until its last fragment was delivered', () => {
@@ -216,7 +222,7 @@ test('a view that interrupts a long message restarts it from the first fragment'
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
 
-  equal(daemon.taken, [...attempt, ...attempt])
+  equal(daemon.accepted, [...longFragments, ...longFragments])
 })
 
 test('a view does not restart a long message if none of its fragments was delivered', () => {
@@ -225,7 +231,7 @@ test('a view does not restart a long message if none of its fragments was delive
   daemon.send(long)
   daemon.queue.handleView()
   daemon.queue.handleView()
-  equal(daemon.taken, attempt)
+  equal(daemon.accepted, longFragments)
 
   daemon.queue.handleOwnFragment(lastFragment, true)
   is(daemon.queue.empty, true)
@@ -241,11 +247,11 @@ test('a view restarts a long message again only after one of its new fragments w
   // The remaining fragments of the first attempt arrive in the new view and are ignored.
   daemon.queue.handleOwnFragment({ number: 1, index: 1 }, false)
   daemon.queue.handleView()
-  equal(daemon.taken, [...attempt, ...attempt])
+  equal(daemon.accepted, [...longFragments, ...longFragments])
 
   daemon.queue.handleOwnFragment(firstFragment, false)
   daemon.queue.handleView()
-  is(daemon.taken.length, 3 * attempt.length)
+  is(daemon.accepted.length, 3 * longFragments.length)
 })
 
 test('a view also restarts a long message that was only partly sent', () => {
@@ -258,7 +264,7 @@ test('a view also restarts a long message that was only partly sent', () => {
   daemon.room = 99
   daemon.queue.flush()
 
-  equal(daemon.taken, [...attempt.slice(0, 2), ...attempt])
+  equal(daemon.accepted, [...longFragments.slice(0, 2), ...longFragments])
 })
 
 test('a long message waits for the shorter ones before it', () => {
@@ -268,10 +274,10 @@ test('a long message waits for the shorter ones before it', () => {
   for (const text of ['first', long, 'last']) daemon.send(text)
   daemon.room = 99
   daemon.queue.flush()
-  equal(daemon.taken, ['first', ...attempt])
+  equal(daemon.accepted, ['first', ...longFragments])
 
   daemon.queue.handleOwnFragment(lastFragment, true)
-  equal(daemon.taken, ['first', ...attempt, 'last'])
+  equal(daemon.accepted, ['first', ...longFragments, 'last'])
 })
 
 test('a member that skipped the interrupting view in a gap delivers a restarted message only once', () => {
@@ -285,9 +291,9 @@ test('a member that skipped the interrupting view in a gap delivers a restarted 
   const receive = (fragments: readonly Fragment[]): string[] =>
     fragments.flatMap((fragment) => receiver.add(sender, fragment)?.toString() ?? [])
 
-  equal(receive(daemon.fragments.slice(0, attempt.length)), [long])
+  equal(receive(daemon.fragments.slice(0, longFragments.length)), [long])
   receiver.reset() // The new ring's view.
-  equal(receive(daemon.fragments.slice(attempt.length)), [])
+  equal(receive(daemon.fragments.slice(longFragments.length)), [])
 })
 
 /** A pack has room for two messages of 2 bytes. */
@@ -297,20 +303,20 @@ test('small messages wait for the flush and are sent together', () => {
   const daemon = new Daemon(packing)
 
   is(daemon.send('a'), true)
-  equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [[], false, true])
+  equal([daemon.accepted, daemon.queue.empty, daemon.queue.needsFlush], [[], false, true])
 
   daemon.send('b')
   daemon.queue.flush()
-  equal([daemon.taken, daemon.queue.empty], [['a+b'], true])
+  equal([daemon.accepted, daemon.queue.empty], [['a+b'], true])
 })
 
-test('a message that does not fit into a pack begins the next pack', () => {
+test('a message that does not fit into a pack starts the next pack', () => {
   const daemon = new Daemon(packing)
 
   for (const text of ['aa', 'bb', 'cc', '', '', 'd']) daemon.send(text)
   daemon.queue.flush()
 
-  equal(daemon.taken, ['aa+bb', 'cc+', '+d'])
+  equal(daemon.accepted, ['aa+bb', 'cc+', '+d'])
 })
 
 test('a full pack is sent without a flush', () => {
@@ -318,10 +324,10 @@ test('a full pack is sent without a flush', () => {
 
   for (let i = 0; i < 16; i++) daemon.send('x')
 
-  equal([daemon.taken.length, daemon.queue.empty], [8, true])
+  equal([daemon.accepted.length, daemon.queue.empty], [8, true])
 })
 
-test('a pack that the daemon refused is tried again only by a flush', () => {
+test('a pack that the daemon rejected is retried only by a flush', () => {
   const daemon = new Daemon(packing)
 
   daemon.room = 0
@@ -330,18 +336,18 @@ test('a pack that the daemon refused is tried again only by a flush', () => {
 
   daemon.room = 99
   daemon.queue.flush()
-  equal([daemon.taken.length, daemon.queue.empty], [50, true])
+  equal([daemon.accepted.length, daemon.queue.empty], [50, true])
 })
 
-test('a message that fills a pack by itself is sent at once, and so are the small ones that wait before it', () => {
+test('a message that fills a whole pack is sent immediately, after any small messages queued before it', () => {
   const daemon = new Daemon(packing)
 
   daemon.send('x'.repeat(9))
-  equal(daemon.taken, ['x'.repeat(9)])
+  equal(daemon.accepted, ['x'.repeat(9)])
 
   daemon.send('a')
   daemon.send('y'.repeat(9))
-  equal(daemon.taken, ['x'.repeat(9), 'a', 'y'.repeat(9)])
+  equal(daemon.accepted, ['x'.repeat(9), 'a', 'y'.repeat(9)])
 })
 
 test('a long message keeps its place between small ones', () => {
@@ -349,14 +355,14 @@ test('a long message keeps its place between small ones', () => {
 
   for (const text of ['a', 'b', long, 'c', 'd']) daemon.send(text)
   daemon.queue.flush()
-  equal(daemon.taken, ['a+b', ...attempt])
+  equal(daemon.accepted, ['a+b', ...longFragments])
 
   daemon.queue.handleOwnFragment(lastFragment, true)
-  equal(daemon.taken, ['a+b', ...attempt, 'c+d'])
+  equal(daemon.accepted, ['a+b', ...longFragments, 'c+d'])
 })
 
 // Random runs of send queues and reassembly on a simulated daemon. Members join and leave, a view can come
-// between any two CPG messages, and the daemon often refuses messages. The test checks that all members of a
+// between any two CPG messages, and the daemon often rejects messages. The test checks that all members of a
 // view deliver the same messages. Each sender's messages must arrive once and in order.
 
 const limits = { atomicBytesMax, packBytesMax: atomicBytesMax, queueBytesMax: 400, queueMessagesMax: 8 }
@@ -386,10 +392,10 @@ class Process {
   readonly #queue: SendQueue
   readonly #reassembly = new Reassembly(1000)
 
-  constructor(pid: number, takes: () => boolean) {
+  constructor(pid: number, daemonAccepts: () => boolean) {
     this.self = { nodeid: 1, pid }
     this.#queue = new SendQueue(
-      (buffers) => takes() && this.inFlight.push(Buffer.concat(buffers)) > 0,
+      (buffers) => daemonAccepts() && this.inFlight.push(Buffer.concat(buffers)) > 0,
       limits,
     )
   }
@@ -418,6 +424,7 @@ class Process {
     if (frame?.type === 'whole') this.#record(frame.bytes)
     if (frame?.type === 'pack') for (const message of frame.messages) this.#record(message)
     if (frame?.type !== 'fragment') return
+
     const message = this.#reassembly.add(from, frame)
     if (message !== undefined) this.#record(message)
     if (from.pid === this.self.pid) this.#queue.handleOwnFragment(frame, message !== undefined)
@@ -447,7 +454,7 @@ class Group {
     for (let turns = 0; this.#members.some((member) => !member.idle); turns++) {
       ok(turns < 10_000, 'a queue never becomes empty')
       for (const member of this.#members) member.flush()
-      this.#order()
+      this.#deliverNext()
     }
 
     for (const member of this.#members) this.#checkSender(member)
@@ -457,36 +464,34 @@ class Group {
   #step(): void {
     const choice = this.#random(100)
     if (choice < 1 && this.#members.length < 5) this.#join()
-    else if (choice < 2 && this.#members.length > 2) this.#leave(this.#any(this.#members))
-    else if (choice < 6) this.#view()
-    else if (choice < 30) this.#any(this.#members).send(1 + this.#random(60))
-    else if (choice < 50) this.#any(this.#members).flush()
-    else this.#order()
+    else if (choice < 2 && this.#members.length > 2) this.#leave(this.#pick(this.#members))
+    else if (choice < 6) this.#installView()
+    else if (choice < 30) this.#pick(this.#members).send(1 + this.#random(60))
+    else if (choice < 50) this.#pick(this.#members).flush()
+    else this.#deliverNext()
   }
 
-  /** Puts one CPG message in its place in the order, and delivers it to all members. */
-  #order(): void {
+  /** Picks the next CPG message in the total order, and delivers it to all members. */
+  #deliverNext(): void {
     const senders = this.#members.filter((member) => member.inFlight.length > 0)
     if (senders.length === 0) return
-    const sender = this.#any(senders)
+
+    const sender = this.#pick(senders)
     const bytes = sender.inFlight.shift() as Buffer
     for (const member of this.#members) member.deliver(sender.self, bytes)
   }
 
-  #view(): void {
+  #installView(): void {
     this.#compareViews()
     for (const member of this.#members) member.view()
   }
 
   #join(): void {
     this.#members.push(new Process(++this.#pids, () => this.#random(3) > 0))
-    this.#view()
+    this.#installView()
   }
 
-  /**
-   * Removes a member and its messages in flight. The others may keep the beginning of a message without its
-   * end.
-   */
+  /** Removes a member and its messages in flight, which may leave other members with a partial message. */
   #leave(member: Process): void {
     this.#compareViews()
     this.#members = this.#members.filter((other) => other !== member)
@@ -495,7 +500,8 @@ class Group {
 
   #compareViews(): void {
     const delivered = this.#members.map((member) => member.views.at(-1))
-    for (const one of delivered) if (one !== undefined && delivered[0] !== undefined) equal(one, delivered[0])
+    for (const messages of delivered)
+      if (messages !== undefined && delivered[0] !== undefined) equal(messages, delivered[0])
     this.viewsCompared++
   }
 
@@ -505,7 +511,7 @@ class Group {
     equal(own, member.sent)
   }
 
-  #any<T>(choices: readonly T[]): T {
+  #pick<T>(choices: readonly T[]): T {
     return choices[this.#random(choices.length)] as T
   }
 }

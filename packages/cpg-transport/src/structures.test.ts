@@ -22,7 +22,7 @@ test('an encoded group name has 132 bytes: its length, its text and zeros', () =
   equal(name.subarray(9), new Uint8Array(123))
 })
 
-test('a group name is decoded as it was encoded, up to 127 bytes', () => {
+test('a group name of up to 127 bytes survives a round trip', () => {
   for (const group of ['a', 'grün', 'x'.repeat(127)]) is(readName(addressOf(encodeName(group))), group)
 })
 
@@ -46,7 +46,6 @@ test('decoding a group name never reads beyond the structure', () => {
 test('a `cpg_address` is decoded as node id, process id and reason', () => {
   const words = Uint32Array.of(1, 100, 0, 2, 200, 1, 3, 300, 2, 4, 400, 3, 5, 500, 4, 6, 600, 5)
   const reasons = ['UNDEFINED', 'JOIN', 'LEAVE', 'NODEDOWN', 'NODEUP', 'PROCDOWN']
-
   const expected = reasons.map((reason, i) => ({ nodeid: i + 1, pid: (i + 1) * 100, reason }))
 
   equal(decodeAddresses(words, 6), expected)

@@ -19,14 +19,14 @@ const rootTest = isRoot ? test : test.skip
 const nobody = 65_534
 
 rootTest(
-  'the lock cannot be taken if a process of another user occupies its socket, and the error names that process',
+  "taking the lock fails if another user's process occupies its socket, and the error names that process",
   async () => {
     const group = `${prefix}-blocked`
     const name = `'\\0quorate-vote/${group}/1'.padEnd(108)`
-    const program = `require('net').createServer().listen(${name}, () => console.log('listens'))`
-    const child = spawn(process.execPath, ['-e', program], { uid: nobody, gid: nobody, cwd: '/' })
-
+    const script = `require('net').createServer().listen(${name}, () => console.log('listens'))`
+    const child = spawn(process.execPath, ['-e', script], { uid: nobody, gid: nobody, cwd: '/' })
     await once(child.stdout, 'data')
+
     const waiting = () => unreachable('take() must not wait for this lock.')
     const error = await lock.take({ group, nodeid: 1 }, { waiting }).catch((thrown: unknown) => thrown)
     child.kill('SIGKILL')

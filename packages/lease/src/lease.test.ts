@@ -12,14 +12,14 @@ function manualLease() {
   return { time, lease: new Lease({ expiry: { leftMs: () => time.leftMs, graceMs: 1_000, reason } }) }
 }
 
-const questions: Readonly<Record<string, (signal: AbortSignal) => void>> = {
+const expiryChecks: Readonly<Record<string, (signal: AbortSignal) => void>> = {
   aborted: (signal) => is(signal.aborted, true),
   reason: (signal) => is(signal.reason?.message, 'lapsed'),
   throwIfAborted: (signal) => throws(() => signal.throwIfAborted(), /lapsed/),
 }
 
-for (const [name, ask] of Object.entries(questions)) {
-  test(`\`${name}\` reads the clock, also for a lease within another one`, () => {
+for (const [name, assertExpired] of Object.entries(expiryChecks)) {
+  test(`\`${name}\` reads the clock, even for a nested lease`, () => {
     for (const derive of [(lease: Lease) => lease, (lease: Lease) => new Lease({ within: [lease] })]) {
       const { time, lease } = manualLease()
       const { signal } = derive(lease)
@@ -30,25 +30,25 @@ for (const [name, ask] of Object.entries(questions)) {
       equal([signal.aborted, signal.reason, signal.throwIfAborted()], [false, undefined, undefined])
 
       time.leftMs = 1_000
-      ask(signal)
+      assertExpired(signal)
       is(events, 1)
     }
   })
 }
 
-test('the signal fires by itself, at the end of the last renewal', async () => {
+test('the signal fires automatically when the last renewal runs out', async () => {
   const lease = new RenewableLease(fromNow(600_020), { graceMs: 600_000, reason })
 
   lease.extend(fromNow(600_060))
   const fired = once(lease.signal, 'abort')
 
-  // On a slow host, the lease may have ended already.
+  // On a slow host, the lease may have expired already.
   if (!lease.signal.aborted) await fired
 
   ok(performance.now() >= lease.expiresAtMs - 600_000)
 })
 
-test('a late confirmation neither shortens a lease nor revives one that has ended', () => {
+test('a late confirmation neither shortens a lease nor revives an expired one', () => {
   const lease = new RenewableLease(fromNow(600_000), { graceMs: 0, reason })
 
   lease.extend(fromNow(-1))
@@ -61,11 +61,11 @@ test('a late confirmation neither shortens a lease nor revives one that has ende
   lease.end()
 })
 
-test('a lease expires with the first of those around it, and ends none of them', () => {
+test('a nested lease expires with its earliest outer lease, and `end` does not affect the outer leases', () => {
   const early = manualLease()
   const late = manualLease()
-
   early.time.leftMs = 300_000
+
   const lease = new Lease({ within: [late.lease, early.lease], stopMsMax: 5_000 })
   const leftMs = (): number => Number(lease.expiresAtNs() - process.hrtime.bigint()) / 1e6
   ok(leftMs() > 5_000 && leftMs() <= 300_000)
@@ -79,7 +79,7 @@ test('a lease expires with the first of those around it, and ends none of them',
   }
 })
 
-test('a lease ends with its signal, and then no longer listens to it', () => {
+test('a lease is aborted with its signal, and then removes its listener', () => {
   const stop = new AbortController()
   const lease = new Lease({ signal: stop.signal })
 
@@ -88,7 +88,7 @@ test('a lease ends with its signal, and then no longer listens to it', () => {
   equal([lease.signal.reason, getEventListeners(stop.signal, 'abort')], ['why', []])
 })
 
-test('a lease that was disposed of does not fire', () => {
+test('a disposed lease never fires its signal', () => {
   const { time, lease } = manualLease()
 
   lease[Symbol.dispose]()

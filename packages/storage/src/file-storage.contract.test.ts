@@ -16,6 +16,7 @@ async function disk(): Promise<ContractDisk> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-contract-'))
   const path = join(folder, 'replica')
   let opened: FileStorage | null = null
+
   const closeOpened = async () => {
     await opened?.close()
     opened = null
@@ -32,8 +33,8 @@ async function disk(): Promise<ContractDisk> {
     archives: async () => {
       const archives = await (await open()).archives()
       // Reads the snapshots now, because the test looks at them after the files are deleted.
-      const whole = await comparableAll(archives)
-      return archives.map((archive, place) => ({ ...archive, snapshot: whole[place]?.snapshot ?? null }))
+      const contents = await comparableAll(archives)
+      return archives.map((archive, index) => ({ ...archive, snapshot: contents[index]?.snapshot ?? null }))
     },
     close: async () => {
       await closeOpened()
@@ -43,4 +44,5 @@ async function disk(): Promise<ContractDisk> {
 }
 
 for (const { name, run } of storageContract({ abilities: [], disk })) test(name, run)
+
 test.run()

@@ -6,9 +6,9 @@ import { segmentBytes } from './log-writer.ts'
 import { openStorage } from './open-storage.ts'
 import { contentOf, entries, entry, folderSuite, owner, record, written } from './storage.test-support.ts'
 
-const test = folderSuite('a storage in plain files')
+const test = folderSuite('file storage')
 
-const outcomesOf = async (writes: readonly Promise<void>[]): Promise<string[]> =>
+const settle = async (writes: readonly Promise<void>[]): Promise<string[]> =>
   (await Promise.allSettled(writes)).map((outcome) =>
     outcome.status === 'fulfilled' ? 'done' : (outcome.reason as Error).message,
   )
@@ -25,7 +25,7 @@ test('an invalid write and all later writes fail, but earlier writes are confirm
     { record: record(4) },
   ]
 
-  const outcomes = await outcomesOf(writes.map((write) => written(storage, write)))
+  const outcomes = await settle(writes.map((write) => written(storage, write)))
   assert.equal(outcomes.slice(0, 2), ['done', 'done'])
   for (const rejection of outcomes.slice(2)) {
     assert.match(rejection, /truncate must be an index of the log, 0 to 2 .got 3/)
@@ -43,11 +43,11 @@ test('an invalid write and all later writes fail, but earlier writes are confirm
 
 test('chunks of an incomplete snapshot are gone after a restart', async ({ folder: { path } }) => {
   const first = await openStorage({ path })
-
   await written(first, { chunk: { offset: 0, bytes: new Uint8Array(10) } })
   await first.close()
+
   const second = await openStorage({ path })
-  const outcomes = await outcomesOf([written(second, { chunk: { offset: 10, bytes: new Uint8Array(10) } })])
+  const outcomes = await settle([written(second, { chunk: { offset: 10, bytes: new Uint8Array(10) } })])
 
   assert.match(outcomes[0] as string, /chunk.offset must be 0, .* or 0 to start over .got 10/)
 
@@ -85,7 +85,6 @@ test('the segment in use is open with O_DSYNC, so a write that has returned is o
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1) })
 
   // `readdirSync` also lists its own descriptor, which is closed by now.
@@ -105,14 +104,14 @@ test('the segment in use is open with O_DSYNC, so a write that has returned is o
 
 test('the body of an entry can be read', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1), append: entries(1, 7) })
   await storage.close()
-  const again = await openStorage({ path })
 
-  assert.equal((await again.load())?.entries[0]?.body, { type: 'tick', timeMs: 7 })
+  const reopened = await openStorage({ path })
 
-  await again.close()
+  assert.equal((await reopened.load())?.entries[0]?.body, { type: 'tick', timeMs: 7 })
+
+  await reopened.close()
 })
 
 test('a write can be larger than a segment', async ({ folder: { path } }) => {
@@ -131,8 +130,8 @@ test('a write can be larger than a segment', async ({ folder: { path } }) => {
 
 test('the space of replaced snapshots and forgotten entries is reused', async ({ folder: { path } }) => {
   const storage = await openStorage({ path, diskBytesMax: 24 * 2 ** 20 })
-
   await written(storage, { owner, record: record(1) })
+
   let last = entry(emptyChain, 1, 2 ** 18)
   for (let index = 1; index <= 200; index++) {
     await written(storage, { append: [last], forget: Math.max(0, index - 8) })
@@ -148,7 +147,7 @@ test('the space of replaced snapshots and forgotten entries is reused', async ({
   assert.is((await contentOf(path))?.entries.length, 8)
 })
 
-test('a closed storage refuses writes and can be closed again', async ({ folder: { path } }) => {
+test('after `close`, writes are rejected and closing again is harmless', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
 
   await Promise.all([storage.close(), storage.close()])

@@ -1,5 +1,4 @@
-// Test program: opens the storage at the given path, prints `open`, and keeps the storage open until it is
-// killed.
+// Child process: opens the given data directory, prints `open`, and holds it until the process is killed.
 
 import { openStorage } from './open-storage.ts'
 

@@ -1,7 +1,7 @@
 // Each test makes one kind of system call fail. If a write fails, every later write must fail with the same
 // error. All confirmed writes must be there after a restart. small-disk.test.ts has disks that are really
 // full.
-// Needs its own process: it replaces functions of node:fs for good.
+// Needs its own process: it replaces node:fs functions permanently.
 
 import fs from 'node:fs'
 import fsPromises, { type FileHandle } from 'node:fs/promises'
@@ -19,30 +19,34 @@ const calls = ['open', 'rename', 'rm', 'write', 'sync'] as const
 type Call = (typeof calls)[number] | 'writeFile' | 'unlink'
 
 /** Number of calls of each kind that still succeed. */
-const left = new Map<Call, number>()
+const successesLeft = new Map<Call, number>()
 let failures = 0
 
-async function checked<Result>(call: Call, run: () => Promise<Result>): Promise<Result> {
-  const count = left.get(call) ?? Infinity
-  if (count === 0) failures += 1
-  if (count === 0) throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' })
-  left.set(call, count - 1)
+async function failOrRun<Result>(call: Call, run: () => Promise<Result>): Promise<Result> {
+  const count = successesLeft.get(call) ?? Infinity
+  if (count === 0) {
+    failures += 1
+    throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' })
+  }
+
+  successesLeft.set(call, count - 1)
   return run()
 }
 
 const { open, rename, rm, unlink } = fsPromises
 Object.assign(fsPromises, {
-  open: (...all: Parameters<typeof open>) => checked('open', async () => watched(await open(...all))),
-  rename: (...all: Parameters<typeof rename>) => checked('rename', () => rename(...all)),
-  rm: (...all: Parameters<typeof rm>) => checked('rm', () => rm(...all)),
-  unlink: (path: string) => checked('unlink', () => unlink(path)),
+  open: (...args: Parameters<typeof open>) =>
+    failOrRun('open', async () => injectFaults(await open(...args))),
+  rename: (...args: Parameters<typeof rename>) => failOrRun('rename', () => rename(...args)),
+  rm: (...args: Parameters<typeof rm>) => failOrRun('rm', () => rm(...args)),
+  unlink: (path: string) => failOrRun('unlink', () => unlink(path)),
 })
 syncBuiltinESMExports()
 
-function watched(handle: FileHandle): FileHandle {
+function injectFaults(handle: FileHandle): FileHandle {
   for (const call of ['write', 'writeFile', 'sync'] as const) {
-    const method = (handle[call] as (...all: unknown[]) => Promise<unknown>).bind(handle)
-    Object.assign(handle, { [call]: (...all: unknown[]) => checked(call, () => method(...all)) })
+    const method = (handle[call] as (...args: unknown[]) => Promise<unknown>).bind(handle)
+    Object.assign(handle, { [call]: (...args: unknown[]) => failOrRun(call, () => method(...args)) })
   }
   return handle
 }
@@ -59,26 +63,26 @@ function* writes(): Generator<StorageWrite> {
 }
 
 for (const call of calls) {
-  test(`after an error of ${call}, all later writes fail, and confirmed writes are kept`, async ({
+  test(`after ${call} fails, all later writes fail and confirmed writes are kept`, async ({
     folder: { path },
   }) => {
     for (const count of [0, 1, 4]) {
       const storage = await openStorage({ path })
       const before = (await storage.load())?.record.commit ?? 0
 
-      left.set(call, count)
-      let done = before
+      successesLeft.set(call, count)
+      let confirmed = before
       let failure: unknown
       for (const write of writes()) {
-        const numbered = write.record ? { ...write, record: record(done + 1) } : write
+        const numbered = write.record ? { ...write, record: record(confirmed + 1) } : write
         failure = await written(storage, numbered).catch((error: unknown) => error)
         if (failure !== undefined) break
-        if (write.record) done += 1
+        if (write.record) confirmed += 1
       }
 
       assert.match(String(failure), /input\/output error \(EIO\)/)
 
-      left.clear()
+      successesLeft.clear()
       const later = await written(storage, { record: record(1) }).catch((error: unknown) => error)
       assert.is(later, failure)
 
@@ -86,8 +90,8 @@ for (const call of calls) {
       const commit = (await contentOf(path))?.record.commit ?? 0
       // The write that failed may have reached the disk.
       assert.ok(
-        commit === done || commit === done + 1,
-        `${done} writes were confirmed, and ${commit} are on disk`,
+        commit === confirmed || commit === confirmed + 1,
+        `${confirmed} writes were confirmed, and ${commit} are on disk`,
       )
     }
   })
@@ -97,11 +101,13 @@ test('a segment that could not be prepared in the background is prepared when it
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
-  left.set('writeFile', 0)
+
+  successesLeft.set('writeFile', 0)
   await written(storage, { owner, record: record(1) })
   const before = failures
   await waitUntil(() => failures > before)
-  left.clear()
+
+  successesLeft.clear()
   for (const write of writes()) await written(storage, write)
   await storage.close()
 })
@@ -109,18 +115,18 @@ test('a segment that could not be prepared in the background is prepared when it
 test('a segment counts only once towards diskBytesMax if it is prepared again after an error', async ({
   folder: { path },
 }) => {
-  // Only three full segments fit, because a new storage already has some bytes.
+  // Only three full segments fit, because a new data directory already has some bytes.
   const storage = await openStorage({ path, diskBytesMax: 4 * segmentBytes })
 
   // The next segment can be created, but its folder cannot be opened to sync the new name.
-  left.set('open', 1)
+  successesLeft.set('open', 1)
   await written(storage, { owner, record: record(1) })
   const before = failures
   await waitUntil(() => failures > before)
-  left.clear()
+
+  successesLeft.clear()
   let { chain } = entry(0 as never, 0)
   await written(storage, { begin: { index: 1, chain } })
-
   for (let number = 1; number <= 10; number++) {
     const next = entry(chain, number, segmentBytes / 5)
     await written(storage, { append: [next] })
@@ -134,11 +140,11 @@ test('the lock is released even if its socket cannot be deleted, as on a file sy
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1) })
-  left.set('unlink', 0)
+
+  successesLeft.set('unlink', 0)
   await storage.close()
-  left.clear()
+  successesLeft.clear()
 
   assert.is((await contentOf(path))?.record.commit, 1)
 })
@@ -146,14 +152,14 @@ test('the lock is released even if its socket cannot be deleted, as on a file sy
 test('the lock is released if opening the storage fails', async ({ folder: { path } }) => {
   await (await openStorage({ path })).close()
   const { readdirSync } = fs
-  const failing = (...all: Parameters<typeof readdirSync>) => {
-    if (all[0] === `${path}/lock`) {
+  const failingReaddir = (...args: Parameters<typeof readdirSync>) => {
+    if (args[0] === `${path}/lock`) {
       throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' })
     }
-    return readdirSync(...all)
+    return readdirSync(...args)
   }
 
-  Object.assign(fs, { readdirSync: failing })
+  Object.assign(fs, { readdirSync: failingReaddir })
   syncBuiltinESMExports()
   const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
   Object.assign(fs, { readdirSync })

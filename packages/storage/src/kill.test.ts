@@ -1,5 +1,5 @@
 // Kills processes that write as fast as they can. Every confirmed write is there afterwards, in order, and
-// each write is there as a whole or not at all. QUORATE_STORAGE_KILLS=200 kills 200 processes.
+// each write is atomic. QUORATE_STORAGE_KILLS=200 kills 200 processes.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -25,18 +25,19 @@ const writer = fileURLToPath(new URL('writer.test-support.ts', import.meta.url))
 async function writeUntilKilled(
   path: string,
   seed: number,
-  voice: 'loud' | 'silent',
+  verbosity: 'loud' | 'silent',
   ms: number,
 ): Promise<number> {
-  const child = spawn(process.execPath, [...process.execArgv, writer, path, `${seed}`, voice], {
+  const child = spawn(process.execPath, [...process.execArgv, writer, path, `${seed}`, verbosity], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   let printed = ''
   const output = child.stdout as NonNullable<ChildProcess['stdout']>
-
   output.setEncoding('utf8').on('data', (text: string) => {
     printed += text
   })
+
   const closed = once(child, 'close')
   await Promise.race([once(output, 'data'), closed])
   await sleep(ms)
@@ -48,13 +49,12 @@ async function writeUntilKilled(
   return Number(/(\d+)\n[^\n]*$/.exec(printed)?.[1] ?? 0)
 }
 
-/** Checks the contents of a storage. Returns the number of the last write with a `StorageRecord`. */
-async function checked(path: string, twin: Twin): Promise<number> {
+/** Checks the contents of a data directory. Returns the number of the last write with a `StorageRecord`. */
+async function verifyContents(path: string, twin: Twin): Promise<number> {
   const storage = await openStorage({ path })
   try {
     const stored = await storage.load()
     const count = stored?.record.commit ?? 0
-
     const found = await allOf(storage)
 
     // `assert.equal` would print the whole log.
@@ -69,23 +69,22 @@ async function checked(path: string, twin: Twin): Promise<number> {
   }
 }
 
-for (let first = 0; first < kills; first += killsPerDirectory) {
-  const seed = 1000 + first
+for (let firstKill = 0; firstKill < kills; firstKill += killsPerDirectory) {
+  const seed = 1000 + firstKill
 
-  test(`confirmed writes survive ${Math.min(killsPerDirectory, kills - first)} kills, with seed ${seed}`, async () => {
+  test(`confirmed writes survive ${Math.min(killsPerDirectory, kills - firstKill)} kills, with seed ${seed}`, async () => {
     const folder = testFolder()
     const twin = new Twin(seed)
 
     try {
       let before = 0
-      const end = Math.min(first + killsPerDirectory, kills)
+      const end = Math.min(firstKill + killsPerDirectory, kills)
 
       // Continues until the storage has more than 50 writes. On a slow host, this takes more kills.
-      for (let kill = first; kill < end || before <= 50; kill++) {
+      for (let kill = firstKill; kill < end || before <= 50; kill++) {
         const ms = 20 + ((kill * 37) % 150)
         const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
-
-        const count = await checked(folder.path, twin)
+        const count = await verifyContents(folder.path, twin)
 
         // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no
         // `StorageRecord`.

@@ -1,4 +1,4 @@
-// The owner of a storage's directory must not be able to lead root to other files.
+// The owner of a data directory must not be able to trick root into touching other files.
 
 import fs, {
   chownSync,
@@ -30,11 +30,11 @@ test.after.each(() => {
 })
 
 /**
- * Creates a storage, and returns a folder elsewhere. Its one file has a name like the socket of an ended
- * process.
+ * Creates a data directory, and returns an unrelated folder with one file, named like a stale lock socket.
  */
 async function prepare(path: string): Promise<string> {
   await (await openStorage({ path })).close()
+
   const elsewhere = `${path}.elsewhere`
   mkdirSync(elsewhere)
   writeFileSync(join(elsewhere, '1.2'), '', { mode: 0o600 })
@@ -48,7 +48,9 @@ const outcome = (opening: Promise<{ close(): Promise<void> }>): Promise<string> 
   )
 
 for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'storage/receiving']) {
-  test(`a storage with the link ${name} is neither opened nor read`, async ({ folder: { path } }) => {
+  test(`a data directory in which ${name} is a symlink can be neither opened nor read`, async ({
+    folder: { path },
+  }) => {
     const elsewhere = await prepare(path)
 
     rmSync(join(path, name), { recursive: true, force: true })
@@ -69,9 +71,7 @@ test('the directory itself may be a link', async ({ folder: { path } }) => {
   is(await outcome(openStorage({ path: `${path}.link` })), 'opened')
 })
 
-test('a link that replaces the folder of the lock after the check is not followed', async ({
-  folder: { path },
-}) => {
+test('a link that replaces the lock folder after the check is not followed', async ({ folder: { path } }) => {
   const elsewhere = await prepare(path)
 
   mock.method(fs, 'mkdirSync', (lock: string) => {
@@ -84,7 +84,9 @@ test('a link that replaces the folder of the lock after the check is not followe
   equal(readdirSync(elsewhere), ['1.2'])
 })
 
-test('a link that replaces the socket of the lock makes no file writable', async ({ folder: { path } }) => {
+test('a link that replaces the lock socket does not make its target writable', async ({
+  folder: { path },
+}) => {
   const file = join(await prepare(path), '1.2')
   const { listen } = Server.prototype
 
@@ -102,9 +104,10 @@ const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log('The tests that run as another user are skipped. They need root.')
 const asRoot = isRoot ? test : test.skip
 
-asRoot('root restores nothing below a folder of another user', async ({ folder: { path } }) => {
+asRoot("root cannot restore into another user's folder", async ({ folder: { path } }) => {
   mkdirSync(path)
   chownSync(path, 65_534, 65_534)
+
   for (const target of [path, join(path, 'a/b')]) {
     const error = await restore({} as Stored, target, {}).catch((error: Error) => error)
     match(`${error}`, `${path} belongs to user 65534`)

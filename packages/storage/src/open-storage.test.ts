@@ -34,9 +34,9 @@ import {
   written,
 } from './storage.test-support.ts'
 
-const test = folderSuite('opening a storage')
+const test = folderSuite('opening a data directory')
 
-async function writeSome(path: string): Promise<void> {
+async function populate(path: string): Promise<void> {
   const storage = await openStorage({ path })
   await written(storage, { owner, record: record(1), append: entries(3) })
   await storage.close()
@@ -47,34 +47,41 @@ function digest(path: string): string {
   const hash = createHash('sha256')
 
   for (const file of readdirSync(path, { recursive: true, encoding: 'utf8' }).sort()) {
-    const whole = join(path, file)
+    const fullPath = join(path, file)
     if (file.startsWith('lock')) continue
-    const { mode, size } = statSync(whole)
-    hash.update(`${relative(path, whole)} ${mode} ${statSync(whole).isFile() ? size : ''}\n`)
-    if (statSync(whole).isFile()) hash.update(readFileSync(whole))
+    const { mode, size } = statSync(fullPath)
+    hash.update(`${relative(path, fullPath)} ${mode} ${statSync(fullPath).isFile() ? size : ''}\n`)
+    if (statSync(fullPath).isFile()) hash.update(readFileSync(fullPath))
   }
 
   return hash.digest('hex')
 }
 
-async function failure(options: StorageOptions, code: QuorateErrorCode, ...words: RegExp[]): Promise<void> {
-  const storage = openStorage(options)
+async function assertOpenFails(
+  options: StorageOptions,
+  code: QuorateErrorCode,
+  ...patterns: RegExp[]
+): Promise<void> {
+  const opening = openStorage(options)
+  const error = await opening.catch((thrown: unknown) => thrown)
 
-  const error = await storage.catch((thrown: unknown) => thrown)
-
-  assert.instance(error, QuorateError, 'openStorage must refuse these options.')
+  assert.instance(error, QuorateError, 'openStorage must reject these options.')
   assert.is((error as QuorateError).code, code)
-  for (const each of words) assert.match((error as QuorateError).message, each)
+  for (const pattern of patterns) assert.match((error as QuorateError).message, pattern)
 }
 
 /** Checks that `path` cannot be opened, and that nothing in it was changed. */
-async function refused(path: string, code: QuorateErrorCode, ...words: RegExp[]): Promise<void> {
+async function assertRejectedUnchanged(
+  path: string,
+  code: QuorateErrorCode,
+  ...patterns: RegExp[]
+): Promise<void> {
   const before = digest(path)
-  await failure({ path }, code, ...words)
+  await assertOpenFails({ path }, code, ...patterns)
   assert.is(digest(path), before)
 }
 
-for (const [what, options, words] of [
+for (const [description, options, pattern] of [
   ['a call without options', undefined, /options are missing/],
   ['a call without a path', {}, /path must be an absolute path/],
   ['a relative path', { path: 'replica' }, /absolute.*'replica'/],
@@ -85,11 +92,12 @@ for (const [what, options, words] of [
     /diskBytesMax must be .* at least 16777216 .got 10/,
   ],
 ] as const) {
-  test(`${what} is refused`, () => failure(options as unknown as StorageOptions, 'BadOption', words))
+  test(`${description} is rejected`, () =>
+    assertOpenFails(options as unknown as StorageOptions, 'BadOption', pattern))
 }
 
 test('only the owner can read a new directory', async ({ folder: { path } }) => {
-  await writeSome(path)
+  await populate(path)
   for (const name of ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })]) {
     assert.is(statSync(join(path, name)).mode & 0o077, 0, name)
   }
@@ -99,16 +107,15 @@ test('a new directory and all new directories above it are synced', async ({ fol
   const synced: unknown[] = []
   const { open } = fsPromises
 
-  fsPromises.open = async (...all) => {
-    const file = await open(...all)
+  fsPromises.open = async (...args) => {
+    const file = await open(...args)
     const sync = file.sync.bind(file)
-    return Object.assign(file, { sync: () => sync().then(() => synced.push(all[0])) })
+    return Object.assign(file, { sync: () => sync().then(() => synced.push(args[0])) })
   }
-
   syncBuiltinESMExports()
 
   try {
-    await writeSome(join(path, 'a/b'))
+    await populate(join(path, 'a/b'))
   } finally {
     fsPromises.open = open
     syncBuiltinESMExports()
@@ -121,18 +128,18 @@ test('a new directory and all new directories above it are synced', async ({ fol
 
 test('an empty directory is used', async ({ folder: { path } }) => {
   mkdirSync(path)
-  await writeSome(path)
+  await populate(path)
 
   assert.ok(await contentOf(path))
 })
 
 test('a directory can have a name that looks like a file name', async ({ folder: { path } }) => {
-  await writeSome(`${path}.d`)
+  await populate(`${path}.d`)
   assert.ok(await contentOf(`${path}.d`))
 })
 
-test('a storage whose creation was interrupted is created again', async ({ folder: { path } }) => {
-  await writeSome(path)
+test('a data directory whose creation was interrupted is created again', async ({ folder: { path } }) => {
+  await populate(path)
   for (const missing of ['format.json', '0000000002.log']) {
     rmSync(join(path, 'storage.unfinished'), { recursive: true, force: true })
     cpSync(join(path, 'storage'), join(path, 'storage.unfinished'), { recursive: true })
@@ -143,18 +150,18 @@ test('a storage whose creation was interrupted is created again', async ({ folde
   }
 })
 
-test('the path of a file is refused, and the file is kept', async ({ folder: { path } }) => {
+test('a path to a regular file is rejected, and the file is kept', async ({ folder: { path } }) => {
   writeFileSync(path, 'mine')
-  await failure({ path }, 'BadOption', new RegExp(`${path} is not a directory`))
+  await assertOpenFails({ path }, 'BadOption', new RegExp(`${path} is not a directory`))
 
   assert.is(readFileSync(path, 'utf8'), 'mine')
 })
 
-test('a directory with other files is refused and not changed', async ({ folder: { path } }) => {
+test('a directory with other files is rejected and not changed', async ({ folder: { path } }) => {
   mkdirSync(path)
   writeFileSync(join(path, 'data.db'), 'of another program')
 
-  await refused(
+  await assertRejectedUnchanged(
     path,
     'BadOption',
     /holds 'data.db', which is not part of a data directory/,
@@ -170,57 +177,68 @@ test('a new directory may have lost+found, and an unknown file beside data cause
   mkdirSync(join(path, 'lost+found'), { recursive: true })
   await (await openStorage({ path })).close()
   writeFileSync(join(path, 'notes'), '')
+
   const warned = once(process, 'warning')
   await (await openStorage({ path })).close()
 
   assert.match((await warned)[0].message, "holds 'notes'")
 })
 
-test('a path below a file is refused', async ({ folder: { path } }) => {
+test('a path below a file is rejected', async ({ folder: { path } }) => {
   writeFileSync(path, 'mine')
-  await failure({ path: join(path, 'below') }, 'BadOption', /cannot be created \(ENOTDIR/)
+  await assertOpenFails({ path: join(path, 'below') }, 'BadOption', /cannot be created \(ENOTDIR/)
 })
 
-test('a path in /proc is refused instead of being tried for ever', async () => {
-  await failure({ path: '/proc/none/replica' }, 'BadOption', /cannot be created \(ENOENT/)
+test('a path in /proc is rejected instead of being retried forever', async () => {
+  await assertOpenFails({ path: '/proc/none/replica' }, 'BadOption', /cannot be created \(ENOENT/)
 })
 
-test('a broken symbolic link is refused', async ({ folder: { path } }) => {
+test('a broken symbolic link is rejected', async ({ folder: { path } }) => {
   symlinkSync(`${path}.missing`, path)
-  await failure({ path }, 'BadOption', /cannot be created \(ENOENT/)
-  await failure({ path: join(path, 'below') }, 'BadOption', /cannot be created \(ENOENT/)
+  await assertOpenFails({ path }, 'BadOption', /cannot be created \(ENOENT/)
+  await assertOpenFails({ path: join(path, 'below') }, 'BadOption', /cannot be created \(ENOENT/)
 })
 
-test('a storage with a newer format needs a newer program', async ({ folder: { path } }) => {
-  await writeSome(path)
+test('a data directory with a newer format requires a newer build', async ({ folder: { path } }) => {
+  await populate(path)
   const format = join(path, 'storage/format.json')
   writeFileSync(format, readFileSync(format, 'utf8').replace(/"format":\d+/, '"format":7'))
-  await refused(path, 'VersionTooNew', /format 7.*knows formats up to 1/, /newer @quorate\/storage/)
+
+  await assertRejectedUnchanged(
+    path,
+    'VersionTooNew',
+    /format 7.*knows formats up to 1/,
+    /newer @quorate\/storage/,
+  )
 })
 
 for (const text of ['', '{}', '{"what":"something else","format":1}']) {
   test(`a format.json with the content '${text}' counts as damage`, async ({ folder: { path } }) => {
-    await writeSome(path)
+    await populate(path)
     writeFileSync(join(path, 'storage/format.json'), text)
-    await refused(path, 'Malformed', /does not name a format/)
+
+    await assertRejectedUnchanged(path, 'Malformed', /does not name a format/)
   })
 }
 
-test('a storage that lost all segments is not taken for a new one', async ({ folder: { path } }) => {
-  await writeSome(path)
+test('a data directory that lost all its segments is not mistaken for a new one', async ({
+  folder: { path },
+}) => {
+  await populate(path)
   for (const name of readdirSync(join(path, 'storage'))) {
     if (name.endsWith('.log')) rmSync(join(path, 'storage', name))
   }
-  await refused(path, 'Malformed', /has no segment/)
+
+  await assertRejectedUnchanged(path, 'Malformed', /has no segment/)
 })
 
-test('a second opening in the same process fails, and the first storage keeps working', async ({
+test('opening a directory twice in one process fails, and the first instance keeps working', async ({
   folder: { path },
 }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1) })
-  await failure({ path }, 'BadOption', /is open in this process already/, /its own directory/)
+
+  await assertOpenFails({ path }, 'BadOption', /is open in this process already/, /its own directory/)
   await written(storage, { record: record(2) })
   await storage.close()
 
@@ -232,16 +250,18 @@ test('the error names the process that uses the directory, and a kill frees the 
 }) => {
   for (const _ of [1, 2]) {
     const child = await holdDirectory(path)
-    await refused(path, 'BadOption', new RegExp(`is in use by process ${child.pid}`))
+    await assertRejectedUnchanged(path, 'BadOption', new RegExp(`is in use by process ${child.pid}`))
+
     const exit = once(child, 'exit')
     child.kill('SIGKILL')
     await exit
-    await writeSome(path)
+    await populate(path)
   }
 })
 
-test('only one of several simultaneous openings succeeds', async ({ folder: { path } }) => {
-  await writeSome(path)
+test('only one of several concurrent `openStorage` calls succeeds', async ({ folder: { path } }) => {
+  await populate(path)
+
   const outcomes = await Promise.allSettled(Array.from({ length: 5 }, () => openStorage({ path })))
   const opened = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
   assert.is(opened.length, 1)
@@ -253,16 +273,18 @@ test('only one of several simultaneous openings succeeds', async ({ folder: { pa
 test('a process that is paused (SIGSTOP) keeps the directory', async ({ folder: { path } }) => {
   const child = await holdDirectory(path)
   child.kill('SIGSTOP')
-  await refused(path, 'BadOption', new RegExp(`is in use by process ${child.pid}`))
+
+  await assertRejectedUnchanged(path, 'BadOption', new RegExp(`is in use by process ${child.pid}`))
+
   const exit = once(child, 'exit')
   child.kill('SIGKILL')
   await exit
 })
 
 test('the lock works even if the path is too long for a Unix socket', async ({ folder: { path } }) => {
-  const long = join(path, 'x'.repeat(150))
-  const storage = await openStorage({ path: long })
-  await refused(long, 'BadOption', /is open in this process already/)
+  const longPath = join(path, 'x'.repeat(150))
+  const storage = await openStorage({ path: longPath })
+  await assertRejectedUnchanged(longPath, 'BadOption', /is open in this process already/)
   await storage.close()
 })
 
@@ -301,26 +323,26 @@ const rootTest = isRoot ? test : test.skip
 /** Opens the storage in a process of the user `nobody`, and returns what it prints. */
 function openAsNobody(path: string): string {
   chmodSync(join(path, '..'), 0o755)
-  const program = fileURLToPath(new URL('other-user.test-support.ts', import.meta.url))
-  return spawnSync(process.execPath, [...process.execArgv, program, path], { encoding: 'utf8' }).stdout
+  const script = fileURLToPath(new URL('other-user.test-support.ts', import.meta.url))
+  return spawnSync(process.execPath, [...process.execArgv, script, path], { encoding: 'utf8' }).stdout
 }
 
-rootTest('files of another user are not reported as damage', async ({ folder: { path } }) => {
-  await writeSome(path)
-  const own = ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })]
+rootTest("another user's files are not reported as damage", async ({ folder: { path } }) => {
+  await populate(path)
+  const files = ['', ...readdirSync(path, { recursive: true, encoding: 'utf8' })]
 
-  for (const [name, words] of [
+  for (const [name, pattern] of [
     ['storage/format.json', /^BadOption: .*may not read.*change the owner/],
     ['storage/0000000002.log', /^StorageFailed: .*EACCES/],
     ['lock', /^StorageFailed: .*EACCES/],
   ] as const) {
-    for (const each of own) chownSync(join(path, each), 65_534, 65_534)
+    for (const file of files) chownSync(join(path, file), 65_534, 65_534)
     chownSync(join(path, name), 0, 0)
-    assert.match(openAsNobody(path), words, name)
+    assert.match(openAsNobody(path), pattern, name)
   }
 })
 
-rootTest('a directory that this user may not write is refused', ({ folder: { path } }) => {
+rootTest('a directory that this user cannot write to is rejected', ({ folder: { path } }) => {
   mkdirSync(path)
   chownSync(path, 65_534, 65_534)
   chmodSync(path, 0o500)

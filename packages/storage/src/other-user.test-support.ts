@@ -1,4 +1,4 @@
-// Test program: becomes another user, opens the storage at the given path, and prints the result.
+// Child process: switches to another user, opens the given data directory, and prints the result.
 
 import { becomeNobody } from '@quorate/test-support/switch-user'
 import { openStorage } from './open-storage.ts'

@@ -50,23 +50,20 @@ export type DiskEvent =
    */
   | { readonly kind: 'report'; readonly number: number }
 
-/**
- * Returns whether an unsynced change, or one sector of a write, survives. `place` is the number of the
- * change.
- */
-export type SurvivalRule = (place: number, sector: number) => boolean
+/** Returns whether an unsynced change, or one sector of a write, survives. */
+export type SurvivalRule = (changeNumber: number, sector: number) => boolean
 
 export const survivalRules: readonly SurvivalRule[] = [
   () => false,
   () => true,
-  (place) => place % 2 === 0,
-  (place) => place % 2 === 1,
+  (changeNumber) => changeNumber % 2 === 0,
+  (changeNumber) => changeNumber % 2 === 1,
   (_, sector) => sector % 2 === 0,
   (_, sector) => sector % 2 === 1,
   (_, sector) => Math.floor(sector / 8) % 2 === 0,
   (_, sector) => sector % 8 < 7,
-  (place, sector) => Math.imul(sector + 1, place + 7) % 5 < 2,
-  (place, sector) => Math.imul(sector + 3, place + 5) % 3 === 0,
+  (changeNumber, sector) => Math.imul(sector + 1, changeNumber + 7) % 5 < 2,
+  (changeNumber, sector) => Math.imul(sector + 3, changeNumber + 5) % 3 === 0,
 ]
 
 export function readDisk(folder: string): DiskContent {
@@ -93,15 +90,17 @@ export function afterPowerLoss(
   const files = new Map<number, Buffer>()
   for (const [file, bytes] of before.files) files.set(file, Buffer.from(bytes))
   const names = new Map(before.names)
-  let place = 0
+
+  let changeNumber = 0
   for (const event of events) {
     if (event.kind === 'synced' || event.kind === 'report') continue
+
     const isSynced = synced.has(event)
-    if (!isSynced) place += 1
-    const isOnDisk = isSynced ? everything : (sector: number): boolean => survives(place, sector)
-    if (event.kind === 'write') files.set(event.file, written(files.get(event.file), event, isOnDisk))
+    if (!isSynced) changeNumber += 1
+    const isOnDisk = isSynced ? alwaysSurvives : (sector: number): boolean => survives(changeNumber, sector)
+    if (event.kind === 'write') files.set(event.file, applyWrite(files.get(event.file), event, isOnDisk))
     else if (!isOnDisk(0)) continue
-    else if (event.kind === 'truncate') files.set(event.file, resized(files.get(event.file), event.length))
+    else if (event.kind === 'truncate') files.set(event.file, resize(files.get(event.file), event.length))
     else applyNameChange(event, files, names)
   }
 
@@ -128,22 +127,22 @@ function applyNameChange(
 export const lastReport = (events: readonly DiskEvent[]): number =>
   events.reduce((last, event) => (event.kind === 'report' ? Math.max(last, event.number) : last), 0)
 
-const everything = (): boolean => true
+const alwaysSurvives = (): boolean => true
 
-function resized(bytes: Buffer | undefined, length: number): Buffer {
+function resize(bytes: Buffer | undefined, length: number): Buffer {
   const resizedBytes = Buffer.alloc(length)
   bytes?.copy(resizedBytes)
   return resizedBytes
 }
 
-function written(
+function applyWrite(
   before: Buffer | undefined,
   { at, bytes }: { readonly at: number; readonly bytes: Buffer },
   isOnDisk: (sector: number) => boolean,
 ): Buffer {
   let content = before ?? Buffer.alloc(0)
-  if (isOnDisk === everything) {
-    if (at + bytes.length > content.length) content = resized(content, at + bytes.length)
+  if (isOnDisk === alwaysSurvives) {
+    if (at + bytes.length > content.length) content = resize(content, at + bytes.length)
     bytes.copy(content, at)
     return content
   }
@@ -151,7 +150,7 @@ function written(
   for (let from = at; from < at + bytes.length; ) {
     const to = Math.min(at + bytes.length, from - (from % sectorBytes) + sectorBytes)
     if (isOnDisk(Math.floor(from / sectorBytes))) {
-      if (to > content.length) content = resized(content, Math.max(to, at + bytes.length))
+      if (to > content.length) content = resize(content, Math.max(to, at + bytes.length))
       bytes.copy(content, from, from - at, to - at)
     }
     from = to
@@ -174,11 +173,12 @@ export async function recordDisk(
   past: readonly DiskEvent[],
   run: (report: (number: number) => void) => Promise<void>,
 ): Promise<readonly DiskEvent[]> {
-  const content = afterPowerLoss(before, past, everything)
+  const content = afterPowerLoss(before, past, alwaysSurvives)
   writeDisk(folder, content)
   const recorder = new Recorder(folder, content, past)
+
   const original = { ...fsPromises }
-  const { rmSync: rmNow, truncateSync } = fs
+  const { rmSync: originalRmSync, truncateSync } = fs
 
   Object.assign(fsPromises, {
     open: async (path: string, flags: string | number, mode?: number) =>
@@ -196,7 +196,7 @@ export async function recordDisk(
   Object.assign(fs, {
     rmSync: (path: string, options?: object) => {
       recorder.remove(path)
-      rmNow(path, options)
+      originalRmSync(path, options)
     },
     truncateSync: (path: string, length: number) => {
       recorder.truncate(path, length)
@@ -211,7 +211,7 @@ export async function recordDisk(
     return recorder.events
   } finally {
     Object.assign(fsPromises, original)
-    Object.assign(fs, { rmSync: rmNow, truncateSync })
+    Object.assign(fs, { rmSync: originalRmSync, truncateSync })
     syncBuiltinESMExports()
   }
 }
@@ -231,9 +231,11 @@ class Recorder {
 
   async opened(path: string, flags: string | number, open: () => Promise<FileHandle>): Promise<FileHandle> {
     if (path === this.#folder) return this.#watch(await open(), ({ kind }) => kind === 'name', false)
-    const name = this.#nameOf(path)
+
+    const name = this.#relativeName(path)
     if (name === undefined) return open()
     if (flags === 'w') this.#create(name)
+
     const file = this.#files.get(name) as number
     const syncsWrites = typeof flags === 'number' && (flags & constants.O_DSYNC) === constants.O_DSYNC
 
@@ -246,9 +248,10 @@ class Recorder {
   }
 
   rename(from: string, to: string): void {
-    const oldName = this.#nameOf(from)
-    const name = this.#nameOf(to)
+    const oldName = this.#relativeName(from)
+    const name = this.#relativeName(to)
     if (oldName === undefined || name === undefined) return
+
     const file = this.#files.get(oldName) as number
     this.#files.delete(oldName)
     this.#files.set(name, file)
@@ -256,7 +259,7 @@ class Recorder {
   }
 
   remove(path: string): void {
-    const name = this.#nameOf(path)
+    const name = this.#relativeName(path)
     if (name === undefined || !this.#files.delete(name)) return
     this.events.push({ kind: 'name', name, file: null, from: null })
   }
@@ -264,12 +267,12 @@ class Recorder {
   truncate(path: string, length: number): void {
     this.events.push({
       kind: 'truncate',
-      file: this.#files.get(this.#nameOf(path) as string) as number,
+      file: this.#files.get(this.#relativeName(path) as string) as number,
       length,
     })
   }
 
-  #nameOf(path: string): string | undefined {
+  #relativeName(path: string): string | undefined {
     return dirname(path) === this.#folder ? path.slice(this.#folder.length + 1) : undefined
   }
 
@@ -285,18 +288,19 @@ class Recorder {
     this.#count += 1
   }
 
-  /** @param concerns returns whether a sync of this file brings an event to disk */
+  /** @param isFlushedBySync returns whether a sync of this file makes an event durable */
   #watch(
     handle: FileHandle,
-    concerns: (event: DiskEvent) => boolean,
+    isFlushedBySync: (event: DiskEvent) => boolean,
     syncsWrites: boolean,
     file = -1,
   ): FileHandle {
     const [write, sync, datasync] = [handle.write, handle.sync, handle.datasync].map((method) =>
-      (method as (...all: unknown[]) => Promise<unknown>).bind(handle),
+      (method as (...args: unknown[]) => Promise<unknown>).bind(handle),
     ) as [typeof handle.write, () => Promise<void>, () => Promise<void>]
+
     const syncing = (call: () => Promise<void>) => async () => {
-      const changes = this.events.filter(concerns)
+      const changes = this.events.filter(isFlushedBySync)
       await call()
       this.events.push({ kind: 'synced', changes })
     }

@@ -27,6 +27,7 @@ import { allOf, entries, owner, record, written } from './storage.test-support.t
 import { lastWithRecord, randomOf, Twin, Workload } from './workload.test-support.ts'
 
 const test = suite('a power loss')
+
 // A life is one run of a process. Its changes to the disk are recorded, so that the test can simulate power
 // losses at several moments of the same life. The next life continues after the last of these losses.
 const lossesPerLife = isSample ? 3 : 10
@@ -42,13 +43,15 @@ async function runLife(
   path: string,
   seed: number,
   inFlight: number,
-  report: (done: number) => void,
+  report: (confirmed: number) => void,
 ): Promise<void> {
   const storage = await openStorage({ path })
   const earlierWrites = (await storage.load())?.record.commit ?? 0
+
   const workload = new Workload(seed)
   let count = 0
   for (; count < earlierWrites; count++) workload.next()
+
   const writeNext = async (): Promise<void> => {
     while (count < earlierWrites + writesPerLife) {
       const number = ++count
@@ -61,21 +64,20 @@ async function runLife(
   await storage.close()
 }
 
-/** Returns the number of events up to and including the first write at or after `place`. */
-const afterWrite = (events: readonly DiskEvent[], place: number): number =>
-  events.findIndex(({ kind }, each) => kind === 'write' && each >= place) + 1 || events.length
+/** Returns the number of events up to and including the first write at or after `start`. */
+const afterWrite = (events: readonly DiskEvent[], start: number): number =>
+  events.findIndex(({ kind }, index) => kind === 'write' && index >= start) + 1 || events.length
 
 /**
  * Checks the storage after a loss, and that it accepts writes. Returns the number of the last write in it.
  */
-async function reopened(path: string, expected: readonly unknown[], what: string): Promise<number> {
+async function reopenAndVerify(path: string, expected: readonly unknown[], label: string): Promise<number> {
   const storage = await openStorage({ path })
-
   const commit = (await storage.load())?.record.commit ?? 0
 
   assert.ok(
     isDeepStrictEqual(await allOf(storage), expected[commit]),
-    `${what}: the contents differ from those after write ${commit}`,
+    `${label}: the contents differ from those after write ${commit}`,
   )
 
   if (commit > 0) await written(storage, { record: record(commit) })
@@ -97,10 +99,10 @@ unlessSample(test)(
       for (const write of [{ owner, record: record(1), append: log }, { chunk }, { snapshot }]) {
         await written(first, write)
       }
-
       await first.close()
+
       const before = readDisk(folder)
-      const all = await recordDisk(folder, before, [], async (report) => {
+      const allEvents = await recordDisk(folder, before, [], async (report) => {
         const storage = await openStorage({ path })
         await written(storage, { chunk })
         report(1)
@@ -109,17 +111,15 @@ unlessSample(test)(
       })
 
       // The process is killed while it writes the last batch, which is therefore in the page cache only.
-      const reported = all.findIndex(({ kind }) => kind === 'report')
-      const past = all.slice(0, afterWrite(all, reported))
+      const reported = allEvents.findIndex(({ kind }) => kind === 'report')
+      const past = allEvents.slice(0, afterWrite(allEvents, reported))
       const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
 
       for (let length = past.length; length <= events.length; length++) {
         for (const rule of survivalRules.slice(0, 4)) {
           writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
           const storage = await openStorage({ path })
-
           assert.ok((await storage.load())?.snapshot)
-
           await storage.close()
         }
       }
@@ -159,8 +159,8 @@ function drawLossMoment(random: (limit: number) => number, pastCount: number, ev
   return pastCount + random(Math.min(countMax, eventCount - pastCount) + 1)
 }
 
-for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) {
-  const seed = 500 + first
+for (let firstLoss = 0; firstLoss < losses; firstLoss += lossesPerLife * livesPerDirectory) {
+  const seed = 500 + firstLoss
 
   test(`confirmed writes survive power losses, with seed ${seed}`, async () => {
     const path = mkdtempSync(join(temporary, 'quorate-storage-loss-'))
@@ -170,17 +170,18 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
 
     /** Contents before the first write, and after each write. */
     const expected: unknown[] = []
+
     try {
       await (await openStorage({ path })).close()
 
-      /**
-       * Contents after the last power loss, and the events since that loss. Some may be in the page cache
-       * only.
-       */
-      let [before, past]: [DiskContent, readonly DiskEvent[]] = [readDisk(folder), []]
-      for (let [life, earlierWrites] = [0, 0]; life < livesPerDirectory; life++) {
-        const inFlight = 1 + random(20)
+      // `before` is the disk after the last power loss. `past` has the events since then, some of which may
+      // be in the page cache only.
+      let before: DiskContent = readDisk(folder)
+      let past: readonly DiskEvent[] = []
+      let earlierWrites = 0
 
+      for (let life = 0; life < livesPerDirectory; life++) {
+        const inFlight = 1 + random(20)
         const events = await recordDisk(folder, before, past, (report) =>
           runLife(path, seed, inFlight, report),
         )
@@ -193,25 +194,30 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
           // Every second life ends with a kill of the process instead of a power loss.
           const isKill = loss === lossesPerLife && life % 2 === 1
           const length = drawLossMoment(random, past.length, events.length)
-          const until = events.slice(0, isKill ? afterWrite(events, length) : length)
-          const lost = afterPowerLoss(
+          const eventsBeforeLoss = events.slice(0, isKill ? afterWrite(events, length) : length)
+          const survivingDisk = afterPowerLoss(
             before,
-            until,
+            eventsBeforeLoss,
             isKill ? () => true : (survivalRules[random(survivalRules.length)] as SurvivalRule),
           )
 
-          writeDisk(folder, lost)
-          const what = `life ${life}, loss ${loss}, at event ${until.length}`
-          const commit = await reopened(path, expected, what)
+          writeDisk(folder, survivingDisk)
+          const label = `life ${life}, loss ${loss}, at event ${eventsBeforeLoss.length}`
+          const commit = await reopenAndVerify(path, expected, label)
 
-          const done = lastWithRecord(seed, lastReport(until))
+          const confirmed = lastWithRecord(seed, lastReport(eventsBeforeLoss))
           assert.ok(
-            commit >= done,
-            `${what}: write ${done} was confirmed, but only ${commit} writes are on disk`,
+            commit >= confirmed,
+            `${label}: write ${confirmed} was confirmed, but only ${commit} writes are on disk`,
           )
 
-          if (loss === lossesPerLife) {
-            ;[before, past, earlierWrites] = isKill ? [before, until, commit] : [lost, [], commit]
+          if (isKill) {
+            past = eventsBeforeLoss
+            earlierWrites = commit
+          } else if (loss === lossesPerLife) {
+            before = survivingDisk
+            past = []
+            earlierWrites = commit
           }
         }
       }

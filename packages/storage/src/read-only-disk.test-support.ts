@@ -1,5 +1,5 @@
-// Test program in a mount namespace of its own. Reads a storage before and after the file system is mounted
-// read-only, and prints both results as JSON.
+// Child process in its own mount namespace. Reads a data directory before and after the file system is
+// remounted read-only, and prints both results as JSON.
 
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -17,6 +17,7 @@ const path = join(folder, 'replica')
 const storage = await openStorage({ path })
 await written(storage, { owner, record: record(3), append: entries(3) })
 await storage.close()
+
 const before = await read()
 mount('-o', 'remount,ro')
 process.stdout.write(JSON.stringify({ before, after: await read() }))

@@ -1,4 +1,4 @@
-// Reading never changes or creates a storage. While a storage is being read, no other process can use it.
+// Reading never changes or creates a data directory. While it is being read, no other process can use it.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -30,13 +30,14 @@ import {
   written,
 } from './storage.test-support.ts'
 
-const test = folderSuite('reading a storage')
+const test = folderSuite('reading a data directory')
 
-/** Writes to a storage, archives the content, and writes again. */
+/** Writes to a data directory, archives the content, and writes again. */
 async function writeAndArchive(path: string): Promise<void> {
   const storage = await openStorage({ path })
   await written(storage, { owner, record: record(1), append: entries(3) })
   await written(storage, { archive: true, owner, record: record(2) })
+
   await written(storage, { chunk: { offset: 0, bytes: Uint8Array.of(1, 2, 3) } })
   const append = entries(5, 100)
   const { chain } = append[3] as (typeof append)[0]
@@ -46,7 +47,7 @@ async function writeAndArchive(path: string): Promise<void> {
 }
 
 /** Returns everything that must not change: names, sizes, contents and times. */
-function imageOf(path: string): unknown {
+function captureFiles(path: string): unknown {
   const files = readdirSync(join(path, 'storage'))
   return files.map((name) => {
     const file = join(path, 'storage', name)
@@ -55,65 +56,71 @@ function imageOf(path: string): unknown {
   })
 }
 
-async function refused(path: string, code: QuorateErrorCode, ...words: RegExp[]): Promise<void> {
+async function assertRejected(path: string, code: QuorateErrorCode, ...patterns: RegExp[]): Promise<void> {
   const error = await readStorage(path).catch((thrown: unknown) => thrown)
 
-  assert.instance(error, QuorateError, 'readStorage must refuse this path.')
+  assert.instance(error, QuorateError, 'readStorage must reject this path.')
   assert.is((error as QuorateError).code, code)
-  for (const each of words) assert.match((error as QuorateError).message, each)
+  for (const pattern of patterns) assert.match((error as QuorateError).message, pattern)
 }
 
 test('a reader returns what the storage contains, with its archives, and changes nothing', async ({
   folder: { path },
 }) => {
   await writeAndArchive(path)
-  const before = imageOf(path)
+  const before = captureFiles(path)
+
   const reader = await readStorage(path)
-  const read = await comparable(await reader.load())
+  const contents = await comparable(await reader.load())
   const [archive, another] = await comparableAll(await reader.archives())
   assert.ok(reader.diskBytes > 2 ** 22)
 
   await reader.close()
-  assert.equal(imageOf(path), before)
-  assert.equal(read, await contentOf(path))
+  assert.equal(captureFiles(path), before)
+  assert.equal(contents, await contentOf(path))
   assert.equal([archive?.entries.length, another], [3, undefined])
 })
 
-test('reading does not create a storage', async ({ folder: { path } }) => {
-  await refused(path, 'BadOption', /does not exist; give the directory/)
-
+test('reading does not create a data directory', async ({ folder: { path } }) => {
+  await assertRejected(path, 'BadOption', /does not exist; give the directory/)
   assert.not(existsSync(path))
 
   mkdirSync(path)
-  await refused(path, 'BadOption', /holds no storage/)
+  await assertRejected(path, 'BadOption', /holds no storage/)
   assert.equal(readdirSync(path), [])
 
   writeFileSync(join(path, 'file'), '')
-  await refused(join(path, 'file'), 'BadOption', /is not a directory/)
+  await assertRejected(join(path, 'file'), 'BadOption', /is not a directory/)
 })
 
 test('a reader reports damage and newer formats as openStorage does', async ({ folder: { path } }) => {
   await writeAndArchive(path)
   const format = join(path, 'storage/format.json')
   const text = readFileSync(format, 'utf8')
+
   writeFileSync(format, text.replace(/"format":\d+/, '"format":7'))
-  await refused(path, 'VersionTooNew', /format 7/)
+  await assertRejected(path, 'VersionTooNew', /format 7/)
+
   writeFileSync(format, text)
-  const last = join(path, 'storage/0000000003.log')
-  const bytes = readFileSync(last)
+  const lastSegment = join(path, 'storage/0000000003.log')
+  const bytes = readFileSync(lastSegment)
   bytes.fill(0xff, 0, 4096)
-  writeFileSync(last, bytes)
-  await refused(path, 'Malformed', /is damaged/)
+  writeFileSync(lastSegment, bytes)
+  await assertRejected(path, 'Malformed', /is damaged/)
 })
 
-test('the error names the replica that uses the storage, and says what to do', async ({
+test('the error names the replica that uses the directory, and says what to do', async ({
   folder: { path },
 }) => {
   const child = await holdDirectory(path)
   const exit = once(child, 'exit')
 
   try {
-    await refused(path, 'BadOption', new RegExp(`is in use by process ${child.pid}; stop that replica`))
+    await assertRejected(
+      path,
+      'BadOption',
+      new RegExp(`is in use by process ${child.pid}; stop that replica`),
+    )
   } finally {
     child.kill('SIGKILL')
     await exit
@@ -122,7 +129,7 @@ test('the error names the replica that uses the storage, and says what to do', a
   await (await readStorage(path)).close()
 })
 
-test('a replica cannot open a storage that is being read', async ({ folder: { path } }) => {
+test('a replica cannot open a data directory that is being read', async ({ folder: { path } }) => {
   await writeAndArchive(path)
   const reader = await readStorage(path)
   const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
@@ -137,6 +144,7 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
   await writeAndArchive(path)
   const reader = await readStorage(path)
   await reader.close()
+
   const file = openSync(path, 'r')
   await reader.close()
 
@@ -145,13 +153,13 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
   closeSync(file)
 })
 
-const program = fileURLToPath(new URL('read-only-disk.test-support.ts', import.meta.url))
+const script = fileURLToPath(new URL('read-only-disk.test-support.ts', import.meta.url))
 
-test('a storage on a read-only file system can be read', async ({ folder }) => {
+test('a data directory on a read-only file system can be read', async ({ folder }) => {
   if (spawnSync('unshare', ['--mount', 'true']).status !== 0) return
 
-  const words = ['--mount', process.execPath, ...process.execArgv, program, join(folder.path, '..')]
-  const { before, after } = JSON.parse(execFileSync('unshare', words, { encoding: 'utf8' }))
+  const args = ['--mount', process.execPath, ...process.execArgv, script, join(folder.path, '..')]
+  const { before, after } = JSON.parse(execFileSync('unshare', args, { encoding: 'utf8' }))
   assert.is(before, after)
   assert.match(after, 'machine')
 })

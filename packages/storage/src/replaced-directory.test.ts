@@ -22,7 +22,7 @@ function remove(path: string): void {
 }
 
 /** Checks that no write is confirmed. */
-async function refused(storage: Storage): Promise<void> {
+async function assertWritesFail(storage: Storage): Promise<void> {
   for (const write of [{ record: record(2) }, { chunk: { offset: 0, bytes: new Uint8Array(3) } }, {}]) {
     const error = await written(storage, write).catch((thrown: unknown) => thrown)
 
@@ -32,7 +32,7 @@ async function refused(storage: Storage): Promise<void> {
   }
 }
 
-for (const [what, replace] of [
+for (const [description, replace] of [
   ['deleted', (path: string) => remove(path)],
   [
     'deleted and replaced by an empty one',
@@ -60,21 +60,22 @@ for (const [what, replace] of [
     },
   ],
 ] as const) {
-  test(`no write is confirmed after the directory was ${what}`, async ({ folder: { path } }) => {
+  test(`no write is confirmed after the directory was ${description}`, async ({ folder: { path } }) => {
     const storage = await openStorage({ path })
     await written(storage, { owner, record: record(1), append: entries(2) })
+
     replace(path)
-    await refused(storage)
+    await assertWritesFail(storage)
     await storage.close()
   })
 }
 
 test('a directory that was moved and moved back has all confirmed writes', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1), append: entries(2) })
+
   renameSync(path, `${path}-moved`)
-  await refused(storage)
+  await assertWritesFail(storage)
   await storage.close()
   renameSync(`${path}-moved`, path)
 
@@ -83,12 +84,13 @@ test('a directory that was moved and moved back has all confirmed writes', async
 
 test('another replica may use a new directory at the same path', async ({ folder: { path } }) => {
   const storage = await openStorage({ path })
-
   await written(storage, { owner, record: record(1) })
+
   remove(path)
   const other = await openStorage({ path })
   await written(other, { owner, record: record(5) })
-  await refused(storage)
+
+  await assertWritesFail(storage)
   await storage.close()
   await written(other, { record: record(6) })
   await other.close()
@@ -96,23 +98,23 @@ test('another replica may use a new directory at the same path', async ({ folder
   assert.is((await contentOf(path))?.record.commit, 6)
 })
 
-test('an open storage does not overwrite another storage that was moved to its path', async ({
+test('a replica does not overwrite another data directory that was moved to its path', async ({
   folder: { path },
 }) => {
   const other = `${path}-other`
 
-  // Each opening begins a new segment. Without a check, the open storage's next segment would overwrite one
+  // Each open starts a new segment. Without a check, the open storage's next segment would overwrite one
   // of these.
-  for (const each of entries(4)) {
+  for (const entry of entries(4)) {
     const storage = await openStorage({ path: other })
-    await written(storage, { owner, record: record(7), append: [each] })
+    await written(storage, { owner, record: record(7), append: [entry] })
     await storage.close()
   }
 
   const storage = await openStorage({ path })
   renameSync(path, `${path}-moved`)
   renameSync(other, path)
-  await refused(storage)
+  await assertWritesFail(storage)
   await storage.close()
 
   assert.is((await contentOf(path))?.entries.length, 4)

@@ -1,4 +1,4 @@
-// Simulated runs of the protocol write to simulated disks. This test makes the same writes to real storages
+// Simulated runs of the protocol write to simulated disks. This test makes the same writes to real files
 // and loses power at random moments. The storage must then contain what the simulated disk promises: all
 // confirmed writes, and perhaps the first few unconfirmed ones, each as a whole. QUORATE_STORAGE_LOSSES=2000
 // sets the number of losses.
@@ -32,24 +32,26 @@ const lossesPerTest = 100
 const seedsPerTest = 4
 const steps = 1500
 
-const seedsOf = (number: number): number[] =>
-  Array.from({ length: seedsPerTest }, (_, place) => firstSeed + number * seedsPerTest + place)
+const listSeeds = (testIndex: number): number[] =>
+  Array.from({ length: seedsPerTest }, (_, offset) => firstSeed + testIndex * seedsPerTest + offset)
 
 /** Returns the disks of a run. Each disk is a list of lives, one for each process that used it. */
-function disksOf(seed: number): (readonly DiskLife[])[] {
+function simulateDisks(seed: number): (readonly DiskLife[])[] {
   const diskLives: DiskLife[][] = []
   playProtocol({ seed, steps, disks: true, operator: 'hasty', diskLives })
-  return diskLives.map((lives) => lives.map((life) => ({ ...life, writes: life.writes.map(owned) })))
+  return diskLives.map((lives) => lives.map((life) => ({ ...life, writes: life.writes.map(withOwner) })))
 }
 
-const owned = (write: StorageWrite): StorageWrite => (write.chunk === undefined ? { owner, ...write } : write)
+const withOwner = (write: StorageWrite): StorageWrite =>
+  write.chunk === undefined ? { owner, ...write } : write
 
-const writesOf = (seed: number): StorageWrite[] =>
-  disksOf(seed).flatMap((lives) => lives.flatMap((life) => life.writes))
+const simulateWrites = (seed: number): StorageWrite[] =>
+  simulateDisks(seed).flatMap((lives) => lives.flatMap((life) => life.writes))
 
-/** Few runs archive a state, and each change of the simulator makes them other ones. */
+/** Few runs archive a state, and their seeds change whenever the simulator does. */
 function findArchivingSeed(): number {
-  for (let seed = 1; seed <= 200; seed++) if (writesOf(seed).some((write) => 'archive' in write)) return seed
+  for (let seed = 1; seed <= 200; seed++)
+    if (simulateWrites(seed).some((write) => 'archive' in write)) return seed
   throw new Error('None of 200 simulated runs archives a state')
 }
 
@@ -77,19 +79,18 @@ async function runLife(
 }
 
 /** Returns the contents of the disk before the first write of a life, and after each of its writes. */
-async function expectedIn(lives: readonly DiskLife[], place: number): Promise<unknown[]> {
+async function computeExpected(lives: readonly DiskLife[], lifeIndex: number): Promise<unknown[]> {
   const disk = new MemoryDisk()
-  const first = lives.findLastIndex(({ isLost }, before) => isLost && before < place) + 1
-  let expected: unknown[] = []
-  for (const { writes, kept } of lives.slice(first, place + 1)) {
-    const storage = disk.open()
+  const first = lives.findLastIndex(({ isLost }, index) => isLost && index < lifeIndex) + 1
 
+  let expected: unknown[] = []
+  for (const { writes, kept } of lives.slice(first, lifeIndex + 1)) {
+    const storage = disk.open()
     const content = async (): Promise<unknown> =>
       allOf({ load: () => storage.load(), archives: async () => disk.archives })
-
     expected = [await content()]
 
-    const isLast = lives[place]?.writes === writes
+    const isLast = lives[lifeIndex]?.writes === writes
     for (const write of isLast ? writes : writes.slice(0, kept)) {
       await written(storage, write)
       if (isLast) expected.push(await content())
@@ -102,7 +103,7 @@ async function expectedIn(lives: readonly DiskLife[], place: number): Promise<un
 }
 
 /** Checks that at least `done` writes survived, and that the storage accepts the next ones. */
-async function check(
+async function verifyRecovery(
   path: string,
   expected: readonly unknown[],
   done: number,
@@ -111,12 +112,13 @@ async function check(
   const storage = await openStorage({ path })
   const found = await allOf(storage)
 
-  const count = expected.findIndex((each, place) => place >= done && isDeepStrictEqual(each, found))
+  const count = expected.findIndex((contents, index) => index >= done && isDeepStrictEqual(contents, found))
   assert.ok(count !== -1, `the contents match no state after ${done} or more writes`)
 
   const following = withoutLostChunks(life.writes.slice(count))
   await Promise.all(following.map((write) => written(storage, write)))
   await storage.close()
+
   await using reader = await readStorage(path)
   assert.ok(
     isDeepStrictEqual(await allOf(reader), expected[count + following.length]),
@@ -137,45 +139,45 @@ async function losePower(
 ): Promise<void> {
   const path = mkdtempSync(join(temporary, 'quorate-simulated-loss-'))
   const folder = join(path, 'storage')
-  const anyRule = (): SurvivalRule => survivalRules[random(survivalRules.length)] as SurvivalRule
+  const pickRule = (): SurvivalRule => survivalRules[random(survivalRules.length)] as SurvivalRule
 
   try {
     await (await openStorage({ path })).close()
     const empty = readDisk(folder)
+
     let before = empty
-    for (const [place, life] of lives.entries()) {
+    for (const [lifeIndex, life] of lives.entries()) {
       const events = await recordDisk(folder, before, [], (report) => runLife(path, life, report))
-      const expected = await expectedIn(lives, place)
+      const expected = await computeExpected(lives, lifeIndex)
 
       for (let loss = 0; loss < count; loss++) {
-        const until = events.slice(0, random(events.length + 1))
-        writeDisk(folder, afterPowerLoss(before, until, anyRule()))
-        await check(path, expected, lastReport(until), life)
+        const eventsBeforeLoss = events.slice(0, random(events.length + 1))
+        writeDisk(folder, afterPowerLoss(before, eventsBeforeLoss, pickRule()))
+        await verifyRecovery(path, expected, lastReport(eventsBeforeLoss), life)
       }
 
       // As in the simulation, the next process finds the first `kept` writes, unless the disk was lost.
       const end = events.findIndex((event) => event.kind === 'report' && event.number === life.kept) + 1
-      before = life.isLost ? empty : afterPowerLoss(before, events.slice(0, end), anyRule())
+      before = life.isLost ? empty : afterPowerLoss(before, events.slice(0, end), pickRule())
     }
   } finally {
     rmSync(path, { recursive: true })
   }
 }
 
-for (let number = 0; number < losses / lossesPerTest; number++) {
-  const seeds = seedsOf(number)
+for (let testIndex = 0; testIndex < losses / lossesPerTest; testIndex++) {
+  const seeds = listSeeds(testIndex)
 
   test(`confirmed writes of seeds ${seeds.join(', ')} survive power losses, and the storage accepts more`, async () => {
-    const disks = seeds.flatMap(disksOf)
-    const lives = disks.reduce((sum, each) => sum + each.length, 0)
-    const random = randomOf(number)
+    const disks = seeds.flatMap(simulateDisks)
+    const lives = disks.reduce((sum, disk) => sum + disk.length, 0)
+    const random = randomOf(testIndex)
     for (const disk of disks) await losePower(disk, random, Math.ceil(lossesPerTest / lives))
   })
 }
 
 test('the writes of the first seeds use every field of StorageWrite', () => {
-  const writes = seedsOf(0).flatMap(writesOf)
-
+  const writes = listSeeds(0).flatMap(simulateWrites)
   const kinds = ['append', 'archive', 'begin', 'chunk', 'forget', 'owner', 'record', 'snapshot', 'truncate']
 
   assert.equal([...new Set(writes.flatMap((write) => Object.keys(write)))].sort(), kinds)

@@ -1,5 +1,5 @@
-// Test program in a mount namespace of its own: fills a storage on a small file system, which later becomes
-// read-only. Prints the outcome as JSON.
+// Child process in its own mount namespace: fills a data directory on a small file system, which later
+// becomes read-only. Prints the outcome as JSON.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -31,39 +31,42 @@ export interface FillResult {
 }
 
 const [folder, kind] = process.argv.slice(2) as [string, 'tmpfs' | 'ext4']
-const run = (program: string, ...args: string[]): void => {
-  execFileSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+const run = (command: string, ...args: string[]): void => {
+  execFileSync(command, args, { stdio: ['ignore', 'ignore', 'inherit'] })
 }
 
-const at = join(folder, 'small')
-mkdirSync(at)
+const mountPoint = join(folder, 'small')
+mkdirSync(mountPoint)
 if (kind === 'tmpfs') {
-  run('mount', '-t', 'tmpfs', '-o', 'size=24m', 'none', at)
+  run('mount', '-t', 'tmpfs', '-o', 'size=24m', 'none', mountPoint)
 } else {
   const image = join(folder, 'image')
   writeFileSync(image, Buffer.alloc(24 * 2 ** 20))
   run('mkfs.ext4', '-q', '-F', '-m', '0', image)
-  run('mount', '-o', 'loop', image, at)
+  run('mount', '-o', 'loop', image, mountPoint)
 }
 
-const path = join(at, 'replica')
+const path = join(mountPoint, 'replica')
 // This file is deleted later, to free space.
-writeFileSync(join(at, 'ballast'), Buffer.alloc(4 * 2 ** 20))
+writeFileSync(join(mountPoint, 'ballast'), Buffer.alloc(4 * 2 ** 20))
 const storage = await openStorage({ path })
 const filled = await fill(storage)
 await storage.close()
-const noRoom = await tryToOpen(join(at, 'second-replica'))
-run('rm', join(at, 'ballast'))
-const again = await openStorage({ path })
-const stored = await again.load()
-const isWritten = await written(again, { record: record(1_000_000) }).then(
+const noRoom = await tryToOpen(join(mountPoint, 'second-replica'))
+
+run('rm', join(mountPoint, 'ballast'))
+const reopened = await openStorage({ path })
+const stored = await reopened.load()
+const isWritten = await written(reopened, { record: record(1_000_000) }).then(
   () => true,
   () => false,
 )
-await again.close()
+await reopened.close()
+
 // The old options name the owner as the host knows it, which a user namespace would reject.
-run('mount', '--options-mode=ignore', '-o', 'remount,ro', at)
+run('mount', '--options-mode=ignore', '-o', 'remount,ro', mountPoint)
 const readOnly = await tryToOpen(path)
+
 const outcome: FillResult = {
   ...filled,
   commit: stored?.record.commit ?? -1,
@@ -76,6 +79,7 @@ process.stdout.write(JSON.stringify(outcome))
 
 async function fill(storage: Storage): Promise<Pick<FillResult, 'done' | 'errors'>> {
   await written(storage, { owner, record: record(0) })
+
   const errors: string[] = []
   let last: Entry | undefined
   let done = 0

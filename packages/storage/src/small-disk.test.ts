@@ -17,10 +17,10 @@ const test = suite('a small disk')
 const isRoot = process.getuid?.() === 0
 const mountNamespace = [...(isRoot ? [] : ['--user', '--map-root-user']), '--mount']
 
-const program = fileURLToPath(new URL('small-disk.test-support.ts', import.meta.url))
+const script = fileURLToPath(new URL('small-disk.test-support.ts', import.meta.url))
 
-/** Runs the test program in a mount namespace, so that its mounts disappear with it. */
-function onSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
+/** Runs the script in a mount namespace, so that its mounts disappear with it. */
+function fillSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-small-'))
   const command = [
     ...mountNamespace,
@@ -28,14 +28,14 @@ function onSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
     'private',
     process.execPath,
     ...process.execArgv,
-    program,
+    script,
     folder,
     kind,
   ]
 
   try {
     const { stdout, stderr, status, signal } = spawnSync('unshare', command, { encoding: 'utf8' })
-    assert.is(status, 0, `The test program ended with ${signal ?? status}: ${stderr}`)
+    assert.is(status, 0, `The script exited with ${signal ?? status}: ${stderr}`)
     return JSON.parse(stdout)
   } finally {
     rmSync(folder, { recursive: true })
@@ -54,7 +54,7 @@ for (const kind of ['tmpfs', 'ext4'] as const) {
   }
 
   test(name, () => {
-    const { done, errors, commit, entries: count, isWritten, noRoom, readOnly } = onSmallDisk(kind)
+    const { done, errors, commit, entries: count, isWritten, noRoom, readOnly } = fillSmallDisk(kind)
 
     assert.ok(done > 20, `${done} writes were done`)
     assert.is(errors.length, 5, 'all three writes in flight fail, and so do the two writes after them')
@@ -78,8 +78,8 @@ test('a write beyond diskBytesMax fails, and confirmed writes are kept', async (
 
   try {
     const storage = await openStorage({ path, diskBytesMax: 16 * 2 ** 20 })
-
     await written(storage, { owner, record: record(1), append: entries(2) })
+
     let error: Error | undefined
     for (let offset = 0; error === undefined && offset < 30 * 2 ** 20; offset += 2 ** 20) {
       await written(storage, { chunk: { offset, bytes: new Uint8Array(2 ** 20) } }).catch((thrown: Error) => {
@@ -102,7 +102,6 @@ test('if there is no room to archive the content, it is kept', async () => {
 
   try {
     const storage = await openStorage({ path, diskBytesMax: 16 * 2 ** 20 })
-
     await written(storage, { owner, record: record(1) })
 
     // Each entry fills a segment. After three entries, there is no room for another segment.

@@ -1,4 +1,4 @@
-// Directories, logs and processes for the tests of a storage.
+// Directories, logs and processes for the storage tests.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,7 +17,7 @@ import { openStorage } from './open-storage.ts'
 export const owner = { group: 'group', nodeid: 1, machine: 'machine' }
 
 export interface TestFolder {
-  /** Path for a storage. Nothing exists there yet. */
+  /** Path for a data directory. Nothing exists there yet. */
   readonly path: string
 
   /** Copies the directory as it is now, and returns the path of the copy. */
@@ -42,15 +42,15 @@ export function testFolder(): TestFolder {
   }
 }
 
-/** Returns a suite in which each test has a folder of its own. */
+/** Returns a suite in which each test has its own folder. */
 export function folderSuite(name: string): Test<{ folder: TestFolder }> {
   const test = suite<{ folder: TestFolder }>(name)
 
   test.before.each((context) => {
     context.folder = testFolder()
   })
-
   test.after.each(({ folder }) => folder.remove())
+
   return test
 }
 
@@ -85,15 +85,15 @@ export function entry(chain: Chain, timeMs: number, bytes = 7): Entry {
 
 /** Returns the first `count` entries of a log. */
 export function entries(count: number, firstTimeMs = 1): Entry[] {
-  const all: Entry[] = []
-  for (let i = 0; i < count; i++) all.push(entry(all.at(-1)?.chain ?? emptyChain, firstTimeMs + i))
-  return all
+  const log: Entry[] = []
+  for (let i = 0; i < count; i++) log.push(entry(log.at(-1)?.chain ?? emptyChain, firstTimeMs + i))
+  return log
 }
 
 export const written = (storage: Storage, write: StorageWrite): Promise<void> =>
   promisify(storage.write.bind(storage))(write)
 
-/** Returns what a storage contains, including the bytes of its snapshot, but not its archives. */
+/** Returns what a data directory contains, including the bytes of its snapshot, but not its archives. */
 export async function contentOf(path: string): Promise<Content | null> {
   const storage = await openStorage({ path })
   try {
@@ -103,7 +103,7 @@ export async function contentOf(path: string): Promise<Content | null> {
   }
 }
 
-/** Contents of a storage in a form that can be compared. */
+/** Contents of a data directory in a form that can be compared. */
 export interface Content extends Omit<Stored, 'snapshot' | 'entries'> {
   readonly entries: readonly Omit<Entry, 'body'>[]
   readonly snapshot: (Position & { readonly chunks: readonly Buffer[] }) | null
@@ -112,6 +112,7 @@ export interface Content extends Omit<Stored, 'snapshot' | 'entries'> {
 /** Reads the chunks of the snapshot. Leaves out the bodies of entries, which follow from their payloads. */
 export async function comparable(stored: Stored | null): Promise<Content | null> {
   if (stored === null) return null
+
   const chunks: Buffer[] = []
   for await (const chunk of stored.snapshot?.chunks ?? []) {
     chunks.push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length))

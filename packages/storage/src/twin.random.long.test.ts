@@ -1,6 +1,6 @@
-// Random writes to a storage and to the in-memory disk, with restarts in between and an invalid write now and
-// then. Both must have the same contents after each restart, and refuse the same writes. A failure names its
-// seed, and QUORATE_SEED=N repeats that run alone.
+// Makes random writes to file storage and to the in-memory disk, with restarts in between and an occasional
+// invalid write. Both must have the same contents after each restart, and reject the same writes. A failure
+// names its seed, and QUORATE_SEED=N repeats only that run.
 
 import { MemoryDisk, type Storage } from '@quorate/core'
 import { type Entry, emptyChain, type Position, type StorageWrite } from '@quorate/core/ports'
@@ -18,9 +18,9 @@ import {
 } from './storage.test-support.ts'
 import { randomOf } from './workload.test-support.ts'
 
-const test = folderSuite('a storage compared with the in-memory disk')
+const test = folderSuite('file storage compared with the in-memory disk')
 
-const seedAlone = process.env['QUORATE_SEED']
+const selectedSeed = process.env['QUORATE_SEED']
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 12 : 4
 
 /** How many times each run opens the storage. */
@@ -49,24 +49,25 @@ class RandomWrites {
     this.#chunkBytes = 0
   }
 
-  /** Returns a write that must be refused. */
-  wrong(): StorageWrite {
+  /** Returns a write that must be rejected. */
+  invalid(): StorageWrite {
     const end = this.#start.index + this.#chains.length
-    const wrong: StorageWrite[] = [
+    const candidates: StorageWrite[] = [
       { record: record(1), truncate: end + 1 },
       { append: [entry(emptyChain, 1)], forget: end + 2 },
       { chunk: { offset: this.#chunkBytes + 1, bytes: new Uint8Array(3) } },
       { begin: { index: 7, chain: emptyChain }, truncate: 6 },
     ]
 
-    if (this.#start.index > 0) wrong.push({ truncate: this.#start.index - 1 })
-    if (this.#chunkBytes === 0) wrong.push({ owner, snapshot: { index: 1, chain: emptyChain } })
-    return wrong[this.#random(wrong.length)] as StorageWrite
+    if (this.#start.index > 0) candidates.push({ truncate: this.#start.index - 1 })
+    if (this.#chunkBytes === 0) candidates.push({ owner, snapshot: { index: 1, chain: emptyChain } })
+    return candidates[this.#random(candidates.length)] as StorageWrite
   }
 
   #next(): StorageWrite {
     this.#count += 1
     if (this.#chance(4)) return this.#chunk()
+
     const archive = this.#chance(12)
     const begin = this.#chance(8) ? this.#position() : undefined
     if (archive) this.#begin({ index: 0, chain: emptyChain })
@@ -84,8 +85,8 @@ class RandomWrites {
     }
   }
 
-  #chance(of: number): boolean {
-    return this.#random(of) === 0
+  #chance(oneIn: number): boolean {
+    return this.#random(oneIn) === 0
   }
 
   #chunk(): StorageWrite {
@@ -117,7 +118,7 @@ class RandomWrites {
 
   #append(): Entry[] {
     const append: Entry[] = []
-    for (let left = this.#random(12); left > 0; left--) {
+    for (let remaining = this.#random(12); remaining > 0; remaining--) {
       append.push(entry(this.#chains.at(-1) ?? this.#start.chain, this.#random(2 ** 31)))
       this.#chains.push((append.at(-1) as Entry).chain)
     }
@@ -128,6 +129,7 @@ class RandomWrites {
   #forget(): number {
     const count = this.#random(this.#chains.length + 1)
     if (this.#chance(5)) return this.#random(this.#start.index + 1)
+
     const chain = this.#chains[count - 1] ?? this.#start.chain
     this.#start = { index: this.#start.index + count, chain }
     this.#chains.splice(0, count)
@@ -135,37 +137,37 @@ class RandomWrites {
   }
 }
 
-const outcomesOf = async (storage: Storage, writes: readonly StorageWrite[]): Promise<string[]> => {
+const tryWrites = async (storage: Storage, writes: readonly StorageWrite[]): Promise<string[]> => {
   const outcomes = await Promise.allSettled(writes.map((write) => written(storage, write)))
   return outcomes.map((outcome) => (outcome.status === 'fulfilled' ? 'done' : 'failed'))
 }
 
-async function play(seed: number, path: string): Promise<void> {
+async function runSeed(seed: number, path: string): Promise<void> {
   const writes = new RandomWrites(seed)
-  const chance = randomOf(seed + 1)
+  const random = randomOf(seed + 1)
   const disk = new MemoryDisk()
 
   for (let life = 0; life < lives; life++) {
     const storage = await openStorage({ path })
     const twin = disk.open()
-    const where = `seed ${seed}, life ${life}`
+    const label = `seed ${seed}, life ${life}`
 
     const expected = {
       stored: await comparable(await twin.load()),
       archives: await comparableAll(disk.archives),
     }
 
-    assert.equal(await allOf(storage), expected, where)
+    assert.equal(await allOf(storage), expected, label)
 
     for (let count = 0; count < writesPerLife; count++) {
       const turn = writes.turn()
-      assert.equal(await outcomesOf(storage, turn), await outcomesOf(twin, turn), where)
+      assert.equal(await tryWrites(storage, turn), await tryWrites(twin, turn), label)
     }
 
-    if (chance(2) === 0) {
-      const turn = [writes.wrong(), { record: record(99) }]
-      assert.equal(await outcomesOf(storage, turn), ['failed', 'failed'], where)
-      assert.equal(await outcomesOf(twin, turn), ['failed', 'failed'], where)
+    if (random(2) === 0) {
+      const turn = [writes.invalid(), { record: record(99) }]
+      assert.equal(await tryWrites(storage, turn), ['failed', 'failed'], label)
+      assert.equal(await tryWrites(twin, turn), ['failed', 'failed'], label)
     }
 
     await Promise.all([storage.close(), twin.close()])
@@ -173,9 +175,10 @@ async function play(seed: number, path: string): Promise<void> {
   }
 }
 
-test('a storage and the in-memory disk have the same contents', async ({ folder }) => {
-  const seeds = seedAlone === undefined ? Array.from({ length: runs }, (_, run) => run) : [Number(seedAlone)]
-  for (const seed of seeds) await play(seed, `${folder.path}-${seed}`)
+test('file storage and the in-memory disk have the same contents', async ({ folder }) => {
+  const seeds =
+    selectedSeed === undefined ? Array.from({ length: runs }, (_, run) => run) : [Number(selectedSeed)]
+  for (const seed of seeds) await runSeed(seed, `${folder.path}-${seed}`)
 })
 
 test.run()

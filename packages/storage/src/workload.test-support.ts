@@ -1,5 +1,5 @@
-// A random but repeatable workload of all kinds of writes, and what a storage must contain after each of
-// them. The in-memory disk computes these contents.
+// A random but repeatable workload with all kinds of writes, and the expected contents after each write,
+// which the in-memory disk computes.
 
 import { MemoryDisk, type Storage } from '@quorate/core'
 import { type Entry, emptyChain, type Position, type StorageWrite } from '@quorate/core/ports'
@@ -16,7 +16,7 @@ export class Workload {
   #entries: Entry[] = []
 
   /**
-   * Remaining writes of a snapshot. No other write comes between them. So a test that continues after the
+   * Remaining writes of a snapshot. No other write comes between them, so a test that continues after the
    * last stored `StorageRecord` repeats all chunks of an unfinished snapshot.
    */
   readonly #following: StorageWrite[] = []
@@ -29,6 +29,7 @@ export class Workload {
     this.#count += 1
     const following = this.#following.shift()
     if (following?.chunk !== undefined) return following
+
     const kind = this.#random(40)
     if (following === undefined && kind < 4 && this.#count > 1) return this.#chunks()
 
@@ -44,8 +45,8 @@ export class Workload {
    */
   #chunks(): StorageWrite {
     const chunks: StorageWrite[] = []
-    for (let offset = 0, left = 1 + this.#random(5); left > 0; left--) {
-      const bytes = new Uint8Array(1 + this.#random(20_000)).fill(this.#count + left)
+    for (let offset = 0, remaining = 1 + this.#random(5); remaining > 0; remaining--) {
+      const bytes = new Uint8Array(1 + this.#random(20_000)).fill(this.#count + remaining)
       chunks.push({ chunk: { offset, bytes } })
       offset += bytes.length
     }
@@ -58,7 +59,7 @@ export class Workload {
   }
 
   #change(kind: number): StorageWrite {
-    if (kind === 8) return { archive: true, ...this.#from({ index: 0, chain: emptyChain }) }
+    if (kind === 8) return { archive: true, ...this.#restartLog({ index: 0, chain: emptyChain }) }
     if (kind < 15) return this.#truncate()
     if (kind < 25) return { ...this.#append(), forget: this.#forget() }
     return this.#append()
@@ -66,14 +67,15 @@ export class Workload {
 
   /** Completes a snapshot. Half of the snapshots also replace the log. */
   #snapshot(): StorageWrite {
-    const snapshot = this.#at(this.#entries.length)
+    const snapshot = this.#positionAfter(this.#entries.length)
     if (this.#random(2) === 0) return { snapshot }
-    const begin = entry(snapshot.chain, this.#count)
-    const position = { index: snapshot.index + 5, chain: begin.chain }
-    return { snapshot: position, begin: position, ...this.#from(position) }
+
+    const startEntry = entry(snapshot.chain, this.#count)
+    const position = { index: snapshot.index + 5, chain: startEntry.chain }
+    return { snapshot: position, begin: position, ...this.#restartLog(position) }
   }
 
-  #from(start: Position): StorageWrite {
+  #restartLog(start: Position): StorageWrite {
     this.#start = start
     this.#entries = []
     return this.#append()
@@ -87,7 +89,7 @@ export class Workload {
   #append(): StorageWrite {
     const append: Entry[] = []
     for (let i = this.#random(6); i > 0; i--) {
-      const { chain } = this.#at(this.#entries.length)
+      const { chain } = this.#positionAfter(this.#entries.length)
 
       // A few entries are large, so that segments fill up soon.
       const bytes = this.#random(15) === 0 ? this.#random(300_000) : 0
@@ -100,13 +102,13 @@ export class Workload {
 
   #forget(): number {
     const count = this.#random(this.#entries.length + 1)
-    this.#start = this.#at(count)
+    this.#start = this.#positionAfter(count)
     this.#entries.splice(0, count)
     return this.#start.index
   }
 
   /** Returns the position after the first `count` entries. */
-  #at(count: number): Position {
+  #positionAfter(count: number): Position {
     const chain = this.#entries[count - 1]?.chain ?? this.#start.chain
     return { index: this.#start.index + count, chain }
   }
@@ -120,7 +122,7 @@ export function lastWithRecord(seed: number, count: number): number {
   return last
 }
 
-/** Computes what a storage and its archives contain after the first writes of a workload. */
+/** Computes what a data directory and its archives contain after the first writes of a workload. */
 export class Twin {
   readonly #workload: Workload
   readonly #disk = new MemoryDisk()

@@ -1,13 +1,14 @@
-// Test program: continues a workload as fast as it can until it is killed. With `loud` it prints the number
+// Child process: continues a workload as fast as it can until it is killed. With `loud` it prints the number
 // of each confirmed write.
 
 import { writeSync } from 'node:fs'
 import { openStorage } from './open-storage.ts'
 import { Workload } from './workload.test-support.ts'
 
-const [path, seed, voice] = process.argv.slice(2) as [string, string, 'loud' | 'silent']
+const [path, seed, verbosity] = process.argv.slice(2) as [string, string, 'loud' | 'silent']
 const storage = await openStorage({ path })
 const stored = await storage.load()
+
 const workload = new Workload(Number(seed))
 let count = 0
 for (; count < (stored?.record.commit ?? 0); count++) workload.next()
@@ -20,7 +21,7 @@ function writeNext(): void {
   const number = ++count
   storage.write(workload.next(), (error) => {
     if (error !== undefined) throw error
-    if (voice === 'loud') writeSync(1, `${number}\n`)
+    if (verbosity === 'loud') writeSync(1, `${number}\n`)
     writeNext()
   })
 }

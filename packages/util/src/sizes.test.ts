@@ -17,7 +17,7 @@ test('units with an i are powers of 1024, and the others are powers of 1000', ()
   equal([parseSize('2', 1024), parseSize('2B', 1024)], [2048, 2])
 })
 
-test('other strings are no sizes', () => {
+test('a string that is not a size is parsed as NaN', () => {
   for (const text of ['', 'MiB', '-1KiB', '1e3', '1iB', '5h', '1KiB 1KiB']) {
     is(Number.isNaN(parseSize(text)), true, text)
   }

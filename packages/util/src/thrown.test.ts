@@ -2,15 +2,15 @@ import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 import { reasonOf, stackOf } from './thrown.ts'
 
-const refused = new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
+const connectError = new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
 const cyclic = new Error('again')
 cyclic.cause = cyclic
 const revoked = Proxy.revocable({}, {})
 revoked.revoke()
 
 const reasons: readonly (readonly [thrown: unknown, reason: string])[] = [
-  [refused, 'refused ::1, refused 127.0.0.1'],
-  [new TypeError('fetch failed', { cause: refused }), 'fetch failed: refused ::1, refused 127.0.0.1'],
+  [connectError, 'refused ::1, refused 127.0.0.1'],
+  [new TypeError('fetch failed', { cause: connectError }), 'fetch failed: refused ::1, refused 127.0.0.1'],
   [new Error('Cannot print (no paper)', { cause: new Error('no paper') }), 'Cannot print (no paper)'],
   [new RangeError(), 'RangeError'],
   [cyclic, 'again'],
@@ -28,8 +28,8 @@ for (const [thrown, reason] of reasons) {
   })
 }
 
-test('the stack includes those of all causes', () => {
-  const stack = stackOf(new TypeError('fetch failed', { cause: refused }))
+test('the stack trace includes the stack traces of all causes', () => {
+  const stack = stackOf(new TypeError('fetch failed', { cause: connectError }))
   match(stack, /^TypeError: fetch failed\n +at .*Caused by: AggregateError.*::1\n +at .*127.0.0.1\n +at /s)
 })
 

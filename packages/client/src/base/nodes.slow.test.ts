@@ -1,4 +1,4 @@
-// Tests what a client does if a node is slow or does not answer, and how it closes connections.
+// Tests what a client does if a node is slow or does not respond, and how it closes connections.
 
 import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
@@ -9,13 +9,15 @@ import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
 import { Nodes } from './nodes.ts'
 
-test('the error gives a reason if a host name has several addresses, and all refuse the connection', async () => {
+test('the error lists every address of a host name if all connections fail', async () => {
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
 
-  Object.assign(dns, { lookup: (_host: string, _options: object, found: Found) => found(null, addresses) })
+  Object.assign(dns, {
+    lookup: (_host: string, _options: object, callback: LookupCallback) => callback(null, addresses),
+  })
   const nodes = new Nodes(['http://node.example:1'], { responseTimeoutMs: 60_000, deadlineMs: 0 })
-  const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((each) => each)
+  const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((thrown) => thrown)
   Object.assign(dns, { lookup })
 
   match(error.message, /: connect ECONNREFUSED 127\.0\.0\.1:1, connect ECONNREFUSED 127\.0\.0\.2:1/)
@@ -23,9 +25,9 @@ test('the error gives a reason if a host name has several addresses, and all ref
   nodes.close()
 })
 
-type Found = (error: null, addresses: readonly dns.LookupAddress[]) => void
+type LookupCallback = (error: null, addresses: readonly dns.LookupAddress[]) => void
 
-test('a request that waits for no news is not aborted when the client switches to another node', async () => {
+test('a request other than a long poll is not aborted when the client switches nodes', async () => {
   const held: ServerResponse[] = []
   const first = createStandIn(({ method }, response) => {
     if (method === 'DELETE') held.push(response)
@@ -33,14 +35,14 @@ test('a request that waits for no news is not aborted when the client switches t
   })
   const second = createStandIn((_, response) => {
     response.end('{}')
-    // The client has left the first node, which answers only now.
-    for (const each of held) each.end('{}')
+    // The client has left the first node, which responds only now.
+    for (const heldResponse of held) heldResponse.end('{}')
   })
 
   const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
-  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }))
 
+  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }))
   await waitUntil(() => held.length > 0)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
 
@@ -50,7 +52,7 @@ test('a request that waits for no news is not aborted when the client switches t
   for (const server of [first, second]) server.close()
 })
 
-test('an answer may take longer than `responseTimeoutMs`, as long as parts of it arrive', async () => {
+test('a response may take longer than `responseTimeoutMs`, as long as data keeps arriving', async () => {
   const parts = 40
   const server = createStandIn(async (_, response) => {
     response.write('[0')
@@ -61,7 +63,7 @@ test('an answer may take longer than `responseTimeoutMs`, as long as parts of it
     response.end(']')
   })
 
-  // On a slow host, a part may come too late. The client then asks again, and waits up to five times
+  // On a slow host, a part may come too late. The client then retries, and waits up to five times
   // `responseTimeoutMs`.
   const options = { responseTimeoutMs: 300, deadlineMs: 20_000 }
   const nodes = new Nodes([await listen(server)], options)
@@ -75,7 +77,7 @@ test('an answer may take longer than `responseTimeoutMs`, as long as parts of it
 })
 
 test('a stall and its handshake extend the deadline, but a node that hangs or has no majority does not', async () => {
-  /** Plays a node that gives these answers in turn. `null` is silence. Returns the number of requests. */
+  /** Counts the requests to a fake node that sends these responses in order. `null` means no response. */
   const countRequests = async (
     ...responses: (readonly [status: number, code: string] | null)[]
   ): Promise<number> => {
@@ -91,6 +93,7 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
 
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
+
     nodes.close()
     server.close()
     return count
@@ -129,12 +132,12 @@ test('the client closes an idle connection before the server does', async () => 
   server.close()
 })
 
-test('closing the client ends an open request with an error that says so', async () => {
+test('closing the client fails a pending request with an error that says so', async () => {
   const server = createStandIn(() => nodes.close())
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
 
-  const error = await nodes.ask(() => request).catch((each) => each)
+  const error = await nodes.ask(() => request).catch((thrown) => thrown)
 
   match(error.message, /^The client was closed$/)
 
@@ -146,7 +149,6 @@ test("only a node's own 503 proves that a request was not applied", async () => 
   for (const [outcome, body] of Object.entries(bodies)) {
     const headers = outcome === 'unapplied' ? { 'quorate-node': 1 } : {}
     const server = createServer((_, response) => response.writeHead(503, headers).end(body))
-
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
 
     is(await nodes.ask(() => ({ method: 'POST', path: '/' })).catch((error) => error.outcome), outcome)
@@ -160,8 +162,8 @@ test("a gateway's error leaves a command in doubt, even if it has the shape of a
   const body = '{"error": {"code": "500", "message": "A server error has occurred"}}'
   const server = createServer((_, response) => response.writeHead(500).end(body))
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
-  const { outcome } = await nodes.ask({ method: 'POST', path: '/' }).catch((error) => error)
 
+  const { outcome } = await nodes.ask({ method: 'POST', path: '/' }).catch((error) => error)
   nodes.close()
   server.close()
 
@@ -169,24 +171,29 @@ test("a gateway's error leaves a command in doubt, even if it has the shape of a
 })
 
 test('a client retries with new credentials, and gives up if there are none', async () => {
-  let valid = 'old'
-  let inFile = 'old'
+  let validToken = 'old'
+  let storedToken = 'old'
   const server = createStandIn(({ headers }, response) =>
-    response.writeHead(headers.authorization === `Bearer ${valid}` ? 200 : 401).end('{}'),
+    response.writeHead(headers.authorization === `Bearer ${validToken}` ? 200 : 401).end('{}'),
   )
   const options = {
-    token: () => inFile,
+    token: () => storedToken,
     responseTimeoutMs: 60_000,
     deadlineMs: 0,
   }
 
   const nodes = new Nodes([await listen(server)], options)
-  const ask = async (): Promise<number> => (await nodes.ask(() => ({ method: 'GET', path: '/' }))).status
-  is(await ask(), 200)
-  ;[valid, inFile] = ['new', 'new']
-  is(await ask(), 200)
-  ;[valid, inFile] = ['newer', 'wrong']
-  is(await ask(), 401)
+  const fetchStatus = async (): Promise<number> =>
+    (await nodes.ask(() => ({ method: 'GET', path: '/' }))).status
+  is(await fetchStatus(), 200)
+
+  validToken = 'new'
+  storedToken = 'new'
+  is(await fetchStatus(), 200)
+
+  validToken = 'newer'
+  storedToken = 'wrong'
+  is(await fetchStatus(), 401)
 
   nodes.close()
   server.close()

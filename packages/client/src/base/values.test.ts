@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
 import { fromPlainForm, plainJson, typedJson } from './values.ts'
 
-const sent = (value: unknown): unknown =>
+const roundTrip = (value: unknown): unknown =>
   typedJson.decode(JSON.parse(JSON.stringify(typedJson.encode(value))))
 
 const values = [
@@ -24,7 +24,7 @@ const values = [
   new Date(8.64e15),
   new Date(-8.64e15),
   new Uint8Array(0),
-  Uint8Array.from({ length: 200_000 }, (_, at) => at),
+  Uint8Array.from({ length: 200_000 }, (_, index) => index),
 
   { $date: 5 },
   { a: 1, $b: 2 },
@@ -40,7 +40,7 @@ const values = [
 
 test('typed JSON keeps every value, in every container', () => {
   for (const value of values) {
-    for (const whole of [
+    for (const container of [
       value,
       [value],
       { value },
@@ -48,25 +48,26 @@ test('typed JSON keeps every value, in every container', () => {
       new Set([value]),
       new Map([[value, value]]),
     ]) {
-      deepStrictEqual(sent(whole), whole)
+      deepStrictEqual(roundTrip(container), container)
     }
   }
-  is((sent(new Date(Number.NaN)) as Date).getTime().toString(), 'NaN')
+
+  is((roundTrip(new Date(Number.NaN)) as Date).getTime().toString(), 'NaN')
 })
 
 test('a Buffer is sent without the rest of its pool, and the objects of another realm are accepted', () => {
-  deepStrictEqual(sent(Buffer.from('abc').subarray(1, 2)), Uint8Array.of(98))
-  deepStrictEqual(sent(runInNewContext('({ a: new Map([[1, new Date(5)]]) })')), {
+  deepStrictEqual(roundTrip(Buffer.from('abc').subarray(1, 2)), Uint8Array.of(98))
+  deepStrictEqual(roundTrip(runInNewContext('({ a: new Map([[1, new Date(5)]]) })')), {
     a: new Map([[1, new Date(5)]]),
   })
 })
 
-test('a value that cannot be sent is refused with its place', () => {
+test('a value that cannot be encoded is rejected with its path', () => {
   const cycle: unknown[] = []
-
   cycle.push(cycle)
 
   throws(() => typedJson.encode({ a: [new URL('http://a')] }), /value\.a\.0 is a URL/)
+
   for (const value of [
     () => {},
     Symbol('a'),
@@ -85,13 +86,12 @@ test('a value that cannot be sent is refused with its place', () => {
   }
 })
 
-test('malformed typed JSON is refused', () => {
+test('malformed typed JSON is rejected', () => {
   const deep = JSON.parse(`${'['.repeat(30_000)}${']'.repeat(30_000)}`)
   const kinds = ['undefined', 'number', 'bigint', 'date', 'bytes', 'map', 'set', 'object', 'other']
   const malformed = kinds.flatMap((kind) => ['?', {}, true].map((content) => ({ [`$${kind}`]: content })))
-
-  const padded = [{ $bigint: '1' }, { $undefined: null }, { $date: null }].map((each) => ({
-    ...each,
+  const padded = [{ $bigint: '1' }, { $undefined: null }, { $date: null }].map((tagged) => ({
+    ...tagged,
     more: 1,
   }))
 
@@ -103,7 +103,7 @@ test('malformed typed JSON is refused', () => {
   }
 })
 
-test('plain JSON has the usual forms, and they can be read again', () => {
+test('plain JSON uses the conventional forms, which can be decoded again', () => {
   const typed = {
     date: new Date(0),
     bigint: 2n ** 64n,
@@ -127,7 +127,7 @@ test('plain JSON has the usual forms, and they can be read again', () => {
   }
 })
 
-test('a plain form is refused if it could mean something else', () => {
+test('an ambiguous plain form is rejected', () => {
   for (const date of [
     '1',
     'May 5',
@@ -139,9 +139,11 @@ test('a plain form is refused if it could mean something else', () => {
   ]) {
     is(fromPlainForm('date', date), undefined, `${date}`)
   }
+
   for (const bigint of ['', '0x10', '1.5', '9'.repeat(10_001), 2 ** 53, 0.5]) {
     is(fromPlainForm('bigint', bigint), undefined)
   }
+
   for (const bytes of ['abc', 'a b=', '====']) is(fromPlainForm('bytes', bytes), undefined)
 })
 

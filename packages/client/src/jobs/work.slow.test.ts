@@ -1,4 +1,4 @@
-// The requests of an application to its node. In this test, the node is a plain HTTP server.
+// Tests the requests that a job worker sends to its node, which is a plain HTTP server here.
 
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -16,10 +16,10 @@ import { performWork, type Work } from './work.ts'
 interface Run {
   greet(work: Work): unknown
 
-  /** Answers a request about the run. `events` is the stream by which the node has handed it over. */
+  /** Responds to a request about the run. `events` is the stream that delivered the run. */
   respond(request: IncomingMessage, response: ServerResponse, events: ServerResponse): unknown
 
-  /** Ends the application. */
+  /** Stops the application. */
   readonly stop: AbortController
 
   readonly responseTimeoutMs?: number
@@ -29,7 +29,7 @@ interface Run {
 const formatLease = (leaseMs: number, isStopped = false): string =>
   JSON.stringify({ result: { leaseMs, isStopped } })
 
-/** Lets an application perform one run, whose handler is `greet`, until `stop` ends the application. */
+/** Lets an application perform one run with the handler `greet`, until `stop` is aborted. */
 async function perform({
   greet,
   respond,
@@ -42,6 +42,7 @@ async function perform({
     // A probe.
     if (request.url === '/websocket') return void response.end('{}')
     if (request.url !== '/watches/jobs/attempts') return void respond(request, response, events)
+
     events = response.writeHead(200, { 'content-type': 'text/event-stream' })
     events.write('event: item\ndata: {"type":"run","run":{"run":1,"token":5,"handler":"greet"}}\n\n')
   })
@@ -51,13 +52,15 @@ async function perform({
     responseTimeoutMs,
     webSocket: false,
   })
+
   await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal, warn)
+
   nodes.close()
   server.closeAllConnections()
   server.close()
 }
 
-test('output is sent only once, even if the handler ends while its lease is being renewed', async () => {
+test('output is sent only once, even if the handler returns during a lease renewal', async () => {
   const outputs: string[] = []
   const stop = new AbortController()
   const renewal = new EventTarget()
@@ -83,7 +86,7 @@ test('output is sent only once, even if the handler ends while its lease is bein
   equal(outputs, ['', 'Hello\n', ''])
 })
 
-test('the signal of a handler that was blocked beyond its lease has fired, before any timer has run', async () => {
+test('a handler that blocks past its lease sees an aborted signal before any timer runs', async () => {
   const stop = new AbortController()
   const seen: boolean[] = []
 
@@ -103,7 +106,7 @@ test('the signal of a handler that was blocked beyond its lease has fired, befor
   equal(seen, [false, true])
 })
 
-test('an application waits for its first lease as long as the node answers', async () => {
+test('an application waits for its first lease as long as the node responds', async () => {
   const { now } = performance
   const stop = new AbortController()
   let requests = 0
@@ -115,8 +118,8 @@ test('an application waits for its first lease as long as the node answers', asy
     greet: () => void calls++,
     respond(_, response) {
       // The group stalls for a minute.
-      const passedMs = Math.min(++requests, 12) * 5_000
-      performance.now = () => now.call(performance) + passedMs
+      const elapsedMs = Math.min(++requests, 12) * 5_000
+      performance.now = () => now.call(performance) + elapsedMs
       response.end(formatLease(requests <= 12 ? 0 : 60_000))
       if (requests === 1) stop.abort()
     },
@@ -127,7 +130,7 @@ test('an application waits for its first lease as long as the node answers', asy
   is(calls, 1)
 })
 
-test('only the end of a long output is sent, and a request without an answer is repeated after a pause', async () => {
+test('only the tail of long output is sent, and a request without a response is retried after a pause', async () => {
   const sizes: number[] = []
   let isSilent = true
   const stop = new AbortController()
@@ -152,7 +155,7 @@ test('only the end of a long output is sent, and a request without an answer is 
   ok(sizes.length < 20, `${sizes.length} requests`)
 })
 
-test('after a stop, the whole output is sent, and an outcome without an answer is repeated', async () => {
+test('after a stop, all output is sent, and an unacknowledged outcome is sent again', async () => {
   const stop = new AbortController()
   const written = 'x'.repeat(25_000)
   let output = ''
@@ -183,17 +186,17 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
   equal([output.length, outcomes], [written.length + 1, 2])
 })
 
-test('a run begins even if its node answers only the second request for a lease', async () => {
+test('a run starts even if its node responds only to the second lease request', async () => {
   const stop = new AbortController()
   const timer = setTimeout(() => stop.abort(), 2_000)
   let requests = 0
-  let hasBegun = false
+  let hasStarted = false
 
   await perform({
     stop,
     responseTimeoutMs: 100,
     greet() {
-      hasBegun = true
+      hasStarted = true
       stop.abort()
     },
     respond(_, response) {
@@ -203,10 +206,10 @@ test('a run begins even if its node answers only the second request for a lease'
 
   clearTimeout(timer)
 
-  ok(hasBegun)
+  ok(hasStarted)
 })
 
-test('if a lease has ended before the answer of the node arrives, the handler waits for the next lease', async () => {
+test("if a lease expires before the node's response arrives, the handler waits for the next lease", async () => {
   const stop = new AbortController()
   let requests = 0
   let requestsBefore = 0
@@ -230,20 +233,20 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
 test('no outcome is sent for a handler that was aborted because its node was silent', async () => {
   const stop = new AbortController()
   const paths: (string | undefined)[] = []
-  let hasBegun = false
+  let hasStarted = false
 
   await perform({
     stop,
     responseTimeoutMs: 100,
     async greet({ signal }) {
-      hasBegun = true
+      hasStarted = true
       await once(signal, 'abort')
       stop.abort()
       signal.throwIfAborted()
     },
     respond({ url }, response) {
       paths.push(url)
-      if (!hasBegun) response.end(formatLease(1000))
+      if (!hasStarted) response.end(formatLease(1000))
     },
   })
 
@@ -255,7 +258,7 @@ test('no outcome is sent for a handler that was aborted because its node was sil
 
 test('a failed handler reports its reason, and its output ends with the stack and the causes', async () => {
   const stop = new AbortController()
-  let last = { message: '', output: '' }
+  let lastRequest = { message: '', output: '' }
 
   await perform({
     stop,
@@ -266,13 +269,13 @@ test('a failed handler reports its reason, and its output ends with the stack an
       throw new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
     },
     async respond(request, response) {
-      last = JSON.parse(await text(request))
+      lastRequest = JSON.parse(await text(request))
       response.end(formatLease(60_000))
     },
   })
 
-  is(last.message, 'refused ::1, refused 127.0.0.1')
-  match(last.output, /^Hello\nAggregateError\n +at .*greet.*Caused by: Error: refused ::1/s)
+  is(lastRequest.message, 'refused ::1, refused 127.0.0.1')
+  match(lastRequest.output, /^Hello\nAggregateError\n +at .*greet.*Caused by: Error: refused ::1/s)
 })
 
 test('a handler that ignores its signal causes a warning, which is also in the output', async () => {

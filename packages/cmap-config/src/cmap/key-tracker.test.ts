@@ -1,5 +1,5 @@
-// Trackings during reloads and restarts of the daemon. The daemon is simulated, so that a reload or a restart
-// can happen at any moment.
+// Tests key trackers while the daemon reloads or restarts. The daemon is simulated, so that either can happen
+// at any moment.
 
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
@@ -52,33 +52,33 @@ class OldestFirst extends Daemon {
   }
 }
 
-/** Follows the reloads of a daemon. `tracked` reports at the end of each reload. */
-async function follow(daemon: Daemon, tracked: () => KeyTracker): Promise<Reloads> {
+/** Follows the reloads of a daemon. `tracker` reports at the end of each reload. */
+async function follow(daemon: Daemon, tracker: () => KeyTracker): Promise<Reloads> {
   const reloads = new Reloads(daemon)
-  await reloads.follow(() => tracked().report('reload'))
+  await reloads.follow(() => tracker().report('reload'))
   return reloads
 }
 
-/** Starts a tracking that records its reports. */
-async function begin(daemon: Daemon, keys: CmapKeys = { prefix: '' }) {
+/** Starts a tracker that records its reports. */
+async function startTracker(daemon: Daemon, keys: CmapKeys = { prefix: '' }) {
   const reported: string[] = []
-  const tracked = new KeyTracker(keys, (changes) => reported.push(line(changes)))
-  const entries = await tracked.start(await follow(daemon, () => tracked))
-  return { tracked, reported, entries }
+  const tracker = new KeyTracker(keys, (changes) => reported.push(formatChanges(changes)))
+  const entries = await tracker.start(await follow(daemon, () => tracker))
+  return { tracker, reported, entries }
 }
 
-function line({ cause, differences }: CmapChanges): string {
-  return `${cause} ${differences.map(({ key, oldValue, value }) => `${key} ${oldValue?.value}→${value?.value}`).join(', ')}`
+function formatChanges({ cause, differences }: CmapChanges): string {
+  const parts = differences.map(({ key, oldValue, value }) => `${key} ${oldValue?.value}→${value?.value}`)
+  return `${cause} ${parts.join(', ')}`
 }
 
-for (const Order of [Daemon, OldestFirst]) {
-  test(`${Order.name}: the changes of a reload are reported together, and every other change separately`, async () => {
-    const daemon = new Order({ a: 1, b: 1, [reloadKey]: 0 })
-    const { reported } = await begin(daemon)
+for (const DaemonClass of [Daemon, OldestFirst]) {
+  test(`${DaemonClass.name}: the changes of a reload are reported together, and every other change separately`, async () => {
+    const daemon = new DaemonClass({ a: 1, b: 1, [reloadKey]: 0 })
+    const { reported } = await startTracker(daemon)
 
     daemon.set('a', 2)
     daemon.set(reloadKey, 1)
-
     for (const [key, value] of [
       ['a', 3],
       ['b', undefined],
@@ -88,7 +88,6 @@ for (const Order of [Daemon, OldestFirst]) {
     ] as const) {
       daemon.set(key, value)
     }
-
     equal(reported, ['set a 1→2'])
 
     daemon.set(reloadKey, 0)
@@ -99,7 +98,7 @@ for (const Order of [Daemon, OldestFirst]) {
 
 test('the first reload, which creates the key config.reload_in_progress, causes one report', async () => {
   const daemon = new Daemon()
-  const { reported } = await begin(daemon, { prefix: 'config.' })
+  const { reported } = await startTracker(daemon, { prefix: 'config.' })
 
   daemon.set(reloadKey, 1)
   daemon.set(reloadKey, 0)
@@ -107,10 +106,10 @@ test('the first reload, which creates the key config.reload_in_progress, causes 
   equal(reported, [`reload ${reloadKey} undefined→0`])
 })
 
-test('a tracking that starts during a reload gets the remaining changes at the end of the reload', async () => {
+test('a tracker that starts during a reload gets the remaining changes when the reload finishes', async () => {
   const daemon = new Daemon({ a: 1, [reloadKey]: 1 })
 
-  const { reported, entries } = await begin(daemon, { key: 'a' })
+  const { reported, entries } = await startTracker(daemon, { key: 'a' })
   equal(
     entries.map(({ value }) => value),
     [1],
@@ -127,12 +126,12 @@ test('a tracking that starts during a reload gets the remaining changes at the e
 test('a change that happens while the entries are read is either in the entries or reported', async () => {
   const reported: string[] = []
   const daemon = new Daemon({ a: 1 })
-  const reloads = await follow(daemon, () => tracked)
-  const tracked = new KeyTracker({ key: 'a' }, (changes) => reported.push(line(changes)))
-  const begun = tracked.start(reloads)
+  const reloads = await follow(daemon, () => tracker)
+  const tracker = new KeyTracker({ key: 'a' }, (changes) => reported.push(formatChanges(changes)))
+  const starting = tracker.start(reloads)
 
   daemon.set('a', 2)
-  const [entry] = await begun
+  const [entry] = await starting
   daemon.set('a', 3)
 
   equal([entry?.value, reported], [2, ['set a 2→3']])
@@ -140,75 +139,76 @@ test('a change that happens while the entries are read is either in the entries 
 
 test('if the daemon dies during a reload, the values before the reload are compared with those after the restart', async () => {
   const daemon = new Daemon({ a: 1, b: 1, c: 1 })
-  const { tracked, reported } = await begin(daemon)
+  const { tracker, reported } = await startTracker(daemon)
 
   daemon.set(reloadKey, 1)
   daemon.set('a', 2)
   daemon.set('b', 2)
-  const next = new Daemon({ a: 1, b: 3, c: 1 })
-  await tracked.resume(await follow(next, () => tracked))
-  next.set('c', 2)
+
+  const restarted = new Daemon({ a: 1, b: 3, c: 1 })
+  await tracker.resume(await follow(restarted, () => tracker))
+  restarted.set('c', 2)
 
   equal(reported, ['reconnect b 1→3', 'set c 1→2'])
 })
 
 test('after a restart without changes, nothing is reported, and the next change has the cause "set"', async () => {
-  const { tracked, reported } = await begin(new Daemon({ a: 1 }))
-  const next = new Daemon({ a: 1 })
+  const { tracker, reported } = await startTracker(new Daemon({ a: 1 }))
+  const restarted = new Daemon({ a: 1 })
 
-  await tracked.resume(await follow(next, () => tracked))
-  next.set('a', 2)
+  await tracker.resume(await follow(restarted, () => tracker))
+  restarted.set('a', 2)
 
   equal(reported, ['set a 1→2'])
 })
 
 test('if a reload is in progress after a restart, all changes are reported together at the end of the reload', async () => {
-  const { tracked, reported } = await begin(new Daemon({ a: 1, b: 1 }), { prefix: '' })
-  const next = new Daemon({ a: 2, b: 1, [reloadKey]: 1 })
+  const { tracker, reported } = await startTracker(new Daemon({ a: 1, b: 1 }), { prefix: '' })
+  const restarted = new Daemon({ a: 2, b: 1, [reloadKey]: 1 })
 
-  await tracked.resume(await follow(next, () => tracked))
-  next.set('b', 2)
+  await tracker.resume(await follow(restarted, () => tracker))
+  restarted.set('b', 2)
   equal(reported, [])
 
-  next.set(reloadKey, 0)
+  restarted.set(reloadKey, 0)
   equal(reported, [`reconnect a 1→2, b 1→2, ${reloadKey} undefined→0`])
 })
 
 test('a change that happens while the entries are read after a restart has the cause "reconnect"', async () => {
-  const { tracked, reported } = await begin(new Daemon({ a: 1, b: 1 }))
-  const next = new Daemon({ a: 1, b: 1 })
-  const resumed = tracked.resume(await follow(next, () => tracked))
+  const { tracker, reported } = await startTracker(new Daemon({ a: 1, b: 1 }))
+  const restarted = new Daemon({ a: 1, b: 1 })
+  const resumed = tracker.resume(await follow(restarted, () => tracker))
 
-  next.set('a', 2)
+  restarted.set('a', 2)
   await resumed
 
   equal(reported, ['reconnect a 1→2'])
 })
 
-test('a tracking whose entries cannot be read is stopped', async () => {
-  let ended = false
+test('a tracker whose entries cannot be read is stopped', async () => {
+  let isStopped = false
   const session = {
     track: async () => () => {
-      ended = true
+      isStopped = true
     },
     entries: () => Promise.reject(new Error('unreadable')),
   }
 
-  const begun = new KeyTracker({ key: 'a' }, () => undefined).start(new Reloads(session))
+  const starting = new KeyTracker({ key: 'a' }, () => undefined).start(new Reloads(session))
 
-  equal(await begun.catch(({ message }) => message), 'unreadable')
-  equal(ended, true)
+  equal(await starting.catch(({ message }) => message), 'unreadable')
+  equal(isStopped, true)
 })
 
-test('a stopped tracking reports nothing, even if it is being resumed', async () => {
+test('a stopped tracker reports nothing, even if it is being resumed', async () => {
   const daemon = new Daemon({ a: 1 })
-  const { tracked, reported } = await begin(daemon)
-  const next = new Daemon({ a: 2 })
-  const resumed = tracked.resume(await follow(next, () => tracked))
+  const { tracker, reported } = await startTracker(daemon)
+  const restarted = new Daemon({ a: 2 })
+  const resumed = tracker.resume(await follow(restarted, () => tracker))
 
-  tracked.stop()
+  tracker.stop()
   await resumed
-  next.set('a', 3)
+  restarted.set('a', 3)
 
   equal(reported, [])
 })

@@ -23,15 +23,15 @@ for (const [type, lowest, highest] of bounds) {
   test(`${type} accepts its lowest and highest value, and nothing beyond them`, () => {
     assert.equal([roundTrip(type, lowest), roundTrip(type, highest)], [lowest, highest])
     assert.is(roundTrip(type, BigInt(highest)), highest)
-    for (const beyond of [BigInt(lowest) - 1n, BigInt(highest) + 1n]) {
-      assert.throws(() => encode(type, beyond), new RegExp(`CMAP's ${type} cannot hold ${beyond}`))
+    for (const outOfRange of [BigInt(lowest) - 1n, BigInt(highest) + 1n]) {
+      assert.throws(() => encode(type, outOfRange), new RegExp(`CMAP's ${type} cannot hold ${outOfRange}`))
     }
   })
 
   test(`${type} accepts whole numbers only`, () => {
-    for (const wrong of [1.5, Number.NaN, Number.POSITIVE_INFINITY, '1', null]) {
+    for (const invalid of [1.5, Number.NaN, Number.POSITIVE_INFINITY, '1', null]) {
       assert.throws(
-        () => encode(type, wrong),
+        () => encode(type, invalid),
         (error: unknown) => error instanceof RangeError,
       )
     }
@@ -48,10 +48,12 @@ test('a float has 32 bits and a double 64, and both accept infinity and NaN', ()
   assert.is(roundTrip('float', 0.1), Math.fround(0.1))
   assert.is(roundTrip('double', 0.1), 0.1)
   assert.is(encode('float', 1).length, 4)
+
   for (const value of [Number.POSITIVE_INFINITY, Number.NaN, -0]) {
     assert.ok(Object.is(roundTrip('float', value), value))
     assert.ok(Object.is(roundTrip('double', value), value))
   }
+
   assert.throws(() => encode('float', 1e300), /CMAP's float cannot hold 1e\+300/)
 })
 
@@ -63,13 +65,12 @@ test('a string is encoded without a final NUL, and decoded from bytes that end w
 
 test('numbers are decoded from memory that is not aligned', () => {
   const memory = Buffer.alloc(9)
-
   memory.set(encode('uint64', 5n), 1)
 
   assert.is(decodeValue('uint64', memory.subarray(1)).value, 5n)
 })
 
-test('the types have the numbers of corosync/cmap.h, and an unknown number is refused', () => {
+test('the type numbers match corosync/cmap.h, and an unknown number is rejected', () => {
   const types = [...bounds.map(([type]) => type), 'float', 'double', 'string', 'binary'] as CmapType[]
 
   assert.equal(types.map(encodeType), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
@@ -122,19 +123,21 @@ test('a key has at most 255 bytes, and a longer one never reaches the library', 
   )
 })
 
-test('a key that contains a NUL is refused', () => {
+test('a key that contains a NUL is rejected', () => {
   assert.throws(() => encodeKey('a\0b', 'cmap_get'), /the key "a\\u0000b" contains a NUL/)
 })
 
-test('`addKeyHint` adds the key to the message of an error, and keeps the code and call of the error', () => {
+test("`addKeyHint` adds the key to an error's message, and keeps its `code` and `call`", () => {
   const error = addKeyHint(new CorosyncError('CS_ERR_NOT_EXIST', 'cmap_get'), 'a.b') as CorosyncError
+
   assert.equal([error.code, error.call], ['CS_ERR_NOT_EXIST', 'cmap_get'])
   assert.match(error.message, /The map has no key "a\.b"/)
 })
 
-test('the error for a refused parameter says what the call accepts', () => {
+test('the error for an invalid parameter says what the call accepts', () => {
   const message = (call: string): string =>
     (addKeyHint(new CorosyncError('CS_ERR_INVALID_PARAM', call), 'a.b') as CorosyncError).message
+
   assert.match(message('cmap_set'), /The value for "a\.b" is longer than 16,384 bytes\.$/)
   assert.match(message('cmap_inc'), /cmap_inc needs an integer, and "a\.b" has another type\.$/)
 })

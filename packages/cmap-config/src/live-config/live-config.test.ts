@@ -22,14 +22,16 @@ async function open(entries: Record<string, string | number | bigint> = {}) {
   const problems: ConfigProblem[][] = []
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push([...found])
   const config = await liveConfig({ map, prefix: 'service', schema, invalid })
+
   const reported: unknown[] = []
   config.on('change', ({ cause, value, oldValue, differences }) =>
     reported.push([cause, oldValue.size, value.size, differences.map(({ key }) => key)]),
   )
+
   return { map, config, reported, problems }
 }
 
-test('at the start, the configuration has the entries below its prefix', async () => {
+test('the initial value consists of the entries under the prefix', async () => {
   const { config } = await open({ 'service.size': '5', 'services.size': 6, 'service.tags.0': 'a' })
   assert.equal(config.value, { size: 5, tags: ['a'] })
 })
@@ -97,7 +99,7 @@ test('a misspelt key is reported with a suggestion, until it is deleted', async 
   assert.equal([config.value.size, config.problems], [9, []])
 })
 
-test('at the start, the default replaces an invalid value, and the problem is reported', async () => {
+test('at startup, the default replaces an invalid value, and the problem is reported', async () => {
   const { config, problems } = await open({ 'service.size': 5000 })
 
   assert.is(config.value.size, 100)
@@ -117,7 +119,7 @@ test('without a handler, a problem is emitted as a process warning', async () =>
   assert.match(message, /because parts of the configuration are invalid: service\.size: expected a number/)
 })
 
-test('if invalid values have no defaults, opening fails with a list of all problems, and the tracking ends', async () => {
+test('if invalid values have no defaults, opening lists all problems and stops tracking', async () => {
   const map = new MemoryMap({ 'service.a': 'x' })
   const required = z.object({ a: z.number(), b: z.string() })
 
@@ -137,9 +139,8 @@ test('if invalid values have no defaults, opening fails with a list of all probl
 test('opening fails with a TypeError if the schema does not implement Standard Schema', async () => {
   const map = new MemoryMap({})
 
-  for (const wrong of [undefined, { type: 'object' }]) {
-    const opening = liveConfig({ map, prefix: 'service', schema: wrong as unknown as typeof schema })
-
+  for (const notASchema of [undefined, { type: 'object' }]) {
+    const opening = liveConfig({ map, prefix: 'service', schema: notASchema as unknown as typeof schema })
     const error = await opening.catch((thrown: unknown) => thrown)
 
     assert.instance(error, TypeError)
@@ -161,7 +162,7 @@ test('opening fails with advice if the schema has no JSON Schema', async () => {
   assert.match(await opening.then(String, String), /^TypeError.*Standard JSON Schema/)
 })
 
-test('no problem and no error contains a value, even if the schema quotes it', async () => {
+test('problems and errors never contain a value, even if the schema quotes it', async () => {
   const quoting = z
     .string()
     .refine(() => false, { error: ({ input }) => `${JSON.stringify(input)} is wrong` })
@@ -194,7 +195,7 @@ test('no problem and no error contains a value, even if the schema quotes it', a
   }
 })
 
-test('a key that is only the prefix is a problem', async () => {
+test('a key that consists only of the prefix is reported as a problem', async () => {
   const { config } = await open({ 'service.': 5 })
   assert.equal(
     config.problems.map(({ key }) => key),
@@ -216,7 +217,7 @@ test('the value is frozen at all levels, even if the schema has frozen the outer
   assert.throws(() => config.value.tags.push('b'), TypeError)
 })
 
-test('next resolves with the next change, and can be aborted', async () => {
+test('`next` resolves with the next change, and can be aborted', async () => {
   const { map, config } = await open()
   const next = config.next()
 
@@ -230,7 +231,7 @@ test('next resolves with the next change, and can be aborted', async () => {
   assert.match(String(await config.next({ signal: controller.signal }).catch(String)), /enough/)
 })
 
-test('after close, nothing is tracked or reported, and the value stays', async () => {
+test('after `close`, nothing is tracked or reported, and the value stays the same', async () => {
   const { map, config, reported } = await open()
   const next = config.next().catch(String)
 
@@ -261,7 +262,7 @@ test('a listener that was registered twice and removed once is called once', asy
   assert.is(calls, 1)
 })
 
-test('a slow schema does not replace a newer value by an older one', async () => {
+test('a slow schema does not replace a newer value with an older one', async () => {
   const map = new MemoryMap()
   const slow = z.object({ size: z.number().default(0) }).refine(async ({ size }) => {
     await sleep(size === 1 ? 30 : 1)
@@ -302,16 +303,17 @@ test('a change during the first evaluation is not missed', async () => {
 test('an error in a listener affects neither other listeners nor later changes', async () => {
   const { map, config, reported } = await open()
   const thrown: unknown[] = []
-  const note = (error: unknown) => thrown.push(error)
+  const recordError = (error: unknown) => thrown.push(error)
 
-  process.on('uncaughtException', note)
+  process.on('uncaughtException', recordError)
   config.on('change', () => {
     throw new Error('a bug')
   })
+
   map.change({ 'service.size': 5 })
   map.change({ 'service.size': 6 })
   await waitUntil(() => thrown.length >= 2)
-  process.off('uncaughtException', note)
+  process.off('uncaughtException', recordError)
 
   assert.is(thrown.length, 2)
   assert.is(reported.length, 2)

@@ -1,4 +1,4 @@
-// How entries are converted, refused and nested for a schema of zod, and which keys count as misspelt.
+// Tests how entries are converted, rejected and nested for a zod schema, and which keys count as misspelt.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,15 +9,19 @@ import { accept, listLevels, type Readings, toRawValue } from './schema.ts'
 
 const readings = (entries: Record<string, unknown>): Readings => new Map(Object.entries(entries))
 
-async function read<T>(schema: z.ZodType<T>, found: Record<string, unknown>, last?: Record<string, unknown>) {
+async function read<T>(
+  schema: z.ZodType<T>,
+  entries: Record<string, unknown>,
+  lastGood?: Record<string, unknown>,
+) {
   const { accepted, rejections } = await accept(
     schema,
-    readings(found),
-    last === undefined ? null : readings(last),
+    readings(entries),
+    lastGood === undefined ? null : readings(lastGood),
   )
   return {
     value: accepted?.value ?? null,
-    refused: [...rejections.keys()],
+    rejectedKeys: [...rejections.keys()],
     reasons: [...rejections.values()],
   }
 }
@@ -28,14 +32,15 @@ const service = z.object({
   fast: z.boolean().default(false),
 })
 
-test('text is converted to the type that the schema expects, and stays text if it expects text', async () => {
-  const { value, refused } = await read(service, { size: '5', name: '5', fast: 'yes' })
+test('a string is converted to the type that the schema expects, unless it expects a string', async () => {
+  const { value, rejectedKeys } = await read(service, { size: '5', name: '5', fast: 'yes' })
   assert.equal(value, { size: 5, name: '5', fast: true })
-  assert.equal(refused, [])
+  assert.equal(rejectedKeys, [])
 })
 
 test('a duration or size with an unknown unit is rejected with examples of valid units', async () => {
   const schema = z.object({ bytesMax: z.int(), count: z.int(), ttlMs: z.int() }).partial()
+
   const { reasons } = await read(schema, { bytesMax: '2 gigs', count: '10min', ttlMs: '10min' })
 
   const [size = '', count, duration = ''] = reasons
@@ -44,7 +49,7 @@ test('a duration or size with an unknown unit is rejected with examples of valid
   assert.match(duration, '10m')
 })
 
-test('numbers are converted to booleans or text if the schema expects them', async () => {
+test('numbers are converted to booleans or strings if the schema expects them', async () => {
   const { value } = await read(service, { name: 7, fast: 1 })
   assert.equal(value, { size: 100, name: '7', fast: true })
 })
@@ -54,11 +59,11 @@ test('values in arrays, unions and intersections are converted as well', async (
     node: z.array(z.object({ nodeid: z.number(), ports: z.array(z.union([z.number(), z.boolean()])) })),
   })
 
-  const found = { 'node.0.nodeid': '1', 'node.0.ports.0': 'off', 'node.0.ports.1': '8' }
-  assert.equal((await read(schema, found)).value, { node: [{ nodeid: 1, ports: [false, 8] }] })
+  const entries = { 'node.0.nodeid': '1', 'node.0.ports.0': 'off', 'node.0.ports.1': '8' }
+  assert.equal((await read(schema, entries)).value, { node: [{ nodeid: 1, ports: [false, 8] }] })
 
-  const both = z.object({ a: z.number() }).and(z.object({ a: z.number().max(9) }))
-  assert.equal((await read(both, { a: '5' })).value, { a: 5 })
+  const intersection = z.object({ a: z.number() }).and(z.object({ a: z.number().max(9) }))
+  assert.equal((await read(intersection, { a: '5' })).value, { a: 5 })
 })
 
 test('a number becomes a bigint if the schema expects one', async () => {
@@ -66,7 +71,7 @@ test('a number becomes a bigint if the schema expects one', async () => {
   assert.equal((await read(schema, { a: '18446744073709551615', b: 5 })).value, { a: 2n ** 64n - 1n, b: 5n })
 })
 
-test('a number in JSON is rejected if it would change, and the advised quotes keep its digits', async () => {
+test('a JSON number that would lose digits is rejected, and quoting it as advised preserves them', async () => {
   const long = '912345678901234567'
   const cases: readonly [schema: z.ZodType, digits: string, quoted: unknown][] = [
     [z.string(), long, long],
@@ -85,8 +90,8 @@ test('a number in JSON is rejected if it would change, and the advised quotes ke
     const readJson = (json: string) =>
       read(schema, { list: `[${json}]`, section: `{"ids": {"a\\"": ${json}}}` })
 
-    const { refused, reasons } = await readJson(digits)
-    equal(refused, ['list', 'section'], digits)
+    const { rejectedKeys, reasons } = await readJson(digits)
+    equal(rejectedKeys, ['list', 'section'], digits)
     for (const reason of reasons) assert.match(reason, 'quotes')
 
     equal((await readJson(`"${digits}"`)).value, { list: [quoted], section: { ids: { 'a"': quoted } } })
@@ -96,100 +101,104 @@ test('a number in JSON is rejected if it would change, and the advised quotes ke
 test('JSON may contain any number that a separate key may contain', async () => {
   const schema = z.object({ list: z.array(z.number()) })
 
-  equal((await read(schema, { list: '[1.10, 1e21, 0.12345678901234567890]' })).refused, [])
-  equal((await read(schema, { list: '[912345678901234567]' })).refused, ['list'])
+  equal((await read(schema, { list: '[1.10, 1e21, 0.12345678901234567890]' })).rejectedKeys, [])
+  equal((await read(schema, { list: '[912345678901234567]' })).rejectedKeys, ['list'])
 })
 
 test('a floating-point number becomes neither a string nor a bigint, because its digits are unknown', async () => {
   const schema = z.object({ version: z.string(), id: z.bigint() })
 
-  equal((await read(schema, { version: 1.1, id: 2 ** 60 })).refused, ['id', 'version'])
+  equal((await read(schema, { version: 1.1, id: 2 ** 60 })).rejectedKeys, ['id', 'version'])
 })
 
-test('at the start, the default replaces a refused value', async () => {
-  const { value, refused, reasons } = await read(service, { size: '5000', fast: 'maybe' })
+test('at startup, the default replaces a rejected value', async () => {
+  const { value, rejectedKeys, reasons } = await read(service, { size: '5000', fast: 'maybe' })
 
   assert.equal(value, { size: 100, name: 'none', fast: false })
-  assert.equal(refused, ['fast', 'size'])
+  assert.equal(rejectedKeys, ['fast', 'size'])
   assert.match(String(reasons), /^expected yes or no,Too big/)
 })
 
-test('at the start, a refused value without a default makes the configuration unusable, and all problems are listed', async () => {
+test('at startup, a rejected value without a default makes the configuration unusable, and all problems are listed', async () => {
   const schema = z.object({ a: z.number(), b: z.number(), c: z.number() })
 
-  const { value, refused } = await read(schema, { a: 'x', c: 'y' })
+  const { value, rejectedKeys } = await read(schema, { a: 'x', c: 'y' })
 
   assert.is(value, null)
-  assert.equal(refused, ['a', 'b', 'c'])
+  assert.equal(rejectedKeys, ['a', 'b', 'c'])
 })
 
-test('after the start, the last good value replaces a refused one, and all other values are updated', async () => {
-  const { value, refused } = await read(service, { size: 'x', name: 'new' }, { size: 7, name: 'old' })
+test('after startup, the last good value replaces a rejected one, and all other values are updated', async () => {
+  const { value, rejectedKeys } = await read(service, { size: 'x', name: 'new' }, { size: 7, name: 'old' })
   assert.equal(value, { size: 7, name: 'new', fast: false })
-  assert.equal(refused, ['size'])
+  assert.equal(rejectedKeys, ['size'])
 })
 
 test('a deleted value returns to its default, and a required one keeps its last value', async () => {
   assert.equal((await read(service, {}, { size: 7 })).value, { size: 100, name: 'none', fast: false })
 
-  const { value, refused } = await read(z.object({ must: z.number() }), {}, { must: 7 })
+  const { value, rejectedKeys } = await read(z.object({ must: z.number() }), {}, { must: 7 })
   assert.equal(value, { must: 7 })
-  assert.equal(refused, ['must'])
+  assert.equal(rejectedKeys, ['must'])
 })
 
-test('if two values do not fit each other, the last good value replaces the one that the schema refuses', async () => {
+test('if two values conflict, the one that the schema rejects keeps its last good value', async () => {
   const range = z
     .object({ low: z.number(), high: z.number() })
     .refine(({ low, high }) => low <= high, { path: ['high'], error: 'below low' })
 
-  const { value, refused } = await read(range, { low: '5', high: '3' }, { low: 1, high: 9 })
+  const { value, rejectedKeys } = await read(range, { low: '5', high: '3' }, { low: 1, high: 9 })
 
   assert.equal(value, { low: 5, high: 9 })
-  assert.equal(refused, ['high'])
+  assert.equal(rejectedKeys, ['high'])
 })
 
-test('if the schema refuses a new value and also the last good one, the new configuration is not used', async () => {
+test('if the schema rejects both a new value and the last good one, the new configuration is not used', async () => {
   const range = z
     .object({ low: z.number(), high: z.number() })
     .refine(({ low, high }) => low <= high, { path: ['high'], error: 'below low' })
 
-  assert.is((await read(range, { low: 50, high: 60 }, { low: 1, high: 9 })).refused.length, 0)
+  assert.is((await read(range, { low: 50, high: 60 }, { low: 1, high: 9 })).rejectedKeys.length, 0)
 
-  const { value, refused } = await read(range, { low: 50, high: 3 }, { low: 1, high: 9 })
+  const { value, rejectedKeys } = await read(range, { low: 50, high: 3 }, { low: 1, high: 9 })
   assert.is(value, null)
-  assert.equal(refused, ['high'])
+  assert.equal(rejectedKeys, ['high'])
 })
 
-test('if a section is refused as a whole, its last good values replace all of its values', async () => {
+test('a section that is rejected as a whole reverts to its last good values', async () => {
   const section = z.object({ a: z.number().default(1), b: z.number().default(2) })
   const schema = z.object({ part: section.refine(({ a, b }) => a + b < 10, 'too much') })
-  const found = { 'part.a': 9, 'part.b': 9 }
+  const entries = { 'part.a': 9, 'part.b': 9 }
 
-  const { value, refused } = await read(schema, found, { 'part.a': 5 })
+  const { value, rejectedKeys } = await read(schema, entries, { 'part.a': 5 })
 
   assert.equal(value, { part: { a: 5, b: 2 } })
-  assert.equal(refused, ['part'])
+  assert.equal(rejectedKeys, ['part'])
 })
 
 test('an issue with the whole configuration makes it unusable', async () => {
-  const { value, refused, reasons } = await read(z.strictObject({ a: z.number() }), { a: 1, b: 2 }, { a: 1 })
+  const { value, rejectedKeys, reasons } = await read(
+    z.strictObject({ a: z.number() }),
+    { a: 1, b: 2 },
+    { a: 1 },
+  )
 
   assert.is(value, null)
-  assert.equal(refused, ['', 'b'])
+  assert.equal(rejectedKeys, ['', 'b'])
   assert.match(String(reasons), /Unrecognized key/)
 })
 
 test('a value with other keys below it is ignored and reported', async () => {
   const schema = z.object({ a: z.object({ b: z.number() }) })
 
-  const { value, refused, reasons } = await read(schema, { a: 5, 'a.b': 1 })
+  const { value, rejectedKeys, reasons } = await read(schema, { a: 5, 'a.b': 1 })
 
   assert.equal(value, { a: { b: 1 } })
-  assert.equal(refused, ['a'])
+  assert.equal(rejectedKeys, ['a'])
   assert.match(String(reasons), /the section that contains a\.b/)
 })
 
-test('a schema that throws refuses the whole configuration', async () => {
+test('if the schema throws, the whole configuration is rejected', async () => {
   const schema = z.object({}).refine(() => {
     throw new Error('a bug')
   })
@@ -200,7 +209,7 @@ test('a schema that throws refuses the whole configuration', async () => {
   assert.match(String(reasons), /the schema threw Error$/)
 })
 
-test('an asynchronous schema can convert and refuse values, too', async () => {
+test('an asynchronous schema can convert and reject values, too', async () => {
   const schema = z.object({ a: z.number().refine(async (a) => a < 10) })
   assert.equal((await read(schema, { a: '5' })).value, { a: 5 })
   assert.equal((await read(schema, { a: '50' }, { a: 7 })).value, { a: 7 })
@@ -208,7 +217,7 @@ test('an asynchronous schema can convert and refuse values, too', async () => {
 
 const rejected = Symbol('rejected')
 
-/** Each case has the name of a key, its schema, and pairs of a value in the map and its result. */
+/** Each case has a key name, its schema, and pairs of a raw value and the expected result. */
 const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unknown, unknown])[]]> = {
   number: [
     'a',
@@ -274,15 +283,15 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
 }
 
 for (const [title, [name, field, ...pairs]] of Object.entries(conversions)) {
-  test(`a value is converted for a ${title}, or else rejected`, async () => {
-    for (const [given, expected] of pairs) {
-      const { value, refused } = await read(z.object({ [name]: field }), { [name]: given })
-      equal(refused.length > 0 ? rejected : value?.[name], expected, `${given}`)
+  test(`${title}: values are converted or rejected`, async () => {
+    for (const [input, expected] of pairs) {
+      const { value, rejectedKeys } = await read(z.object({ [name]: field }), { [name]: input })
+      equal(rejectedKeys.length > 0 ? rejected : value?.[name], expected, `${input}`)
     }
   })
 }
 
-test('a union takes the variant to which the keys belong', async () => {
+test('a union selects the variant that matches the keys', async () => {
   const x = z.object({ x: z.int() })
 
   const sections = z.union([z.object({ s: x }), z.object({ t: x })])
@@ -297,6 +306,7 @@ test('each variant of a union converts its own values', async () => {
     z.object({ kind: z.literal(1), value: z.number() }),
     z.object({ kind: z.literal(2), value: z.string() }),
   ])
+
   equal((await read(union, { kind: '1', value: '5' })).value, { kind: 1, value: 5 })
   equal((await read(union, { kind: '2', value: '5' })).value, { kind: 2, value: '5' })
 })
@@ -310,7 +320,8 @@ test('a bigint becomes a number if it is a safe integer', () => {
   assert.is(reading(-(2n ** 53n)), -(2n ** 53n))
 })
 
-test('text stays text', () => assert.is(toRawValue({ type: 'string', value: '5', length: 2 }), '5'))
+test('a raw string is left unchanged', () =>
+  assert.is(toRawValue({ type: 'string', value: '5', length: 2 }), '5'))
 
 const nested = (entries: Record<string, unknown>) => nest(readings(entries)).value as object
 
@@ -321,11 +332,11 @@ test('dots separate levels', () => {
 test('without a shape, a level with the names 0, 1, … becomes an array, even if they are not in order', () => {
   assert.equal(nested({ 'node.1.id': 2, 'node.0.id': 1 }), { node: [{ id: 1 }, { id: 2 }] })
 
-  const eleven = Object.fromEntries(Array.from({ length: 11 }, (_, place) => [`a.${place}`, place]))
-  assert.equal(nested(eleven), { a: Array.from({ length: 11 }, (_, place) => place) })
+  const eleven = Object.fromEntries(Array.from({ length: 11 }, (_, index) => [`a.${index}`, index]))
+  assert.equal(nested(eleven), { a: Array.from({ length: 11 }, (_, index) => index) })
 })
 
-test('numbers that do not count up from 0 stay names', () => {
+test('numbers that do not count up from 0 remain object keys', () => {
   assert.equal(nested({ 'members.1.ip': 'x', 'members.2.ip': 'y' }), {
     members: { 1: { ip: 'x' }, 2: { ip: 'y' } },
   })
@@ -365,8 +376,8 @@ const schema = z
   })
   .refine(() => true)
 
-/** Each case has keys, the one that cannot be placed, and its reason. */
-const unplaced: readonly (readonly [Record<string, string>, string, RegExp])[] = [
+/** Each case has the entries, the key that does not fit the schema, and the expected reason. */
+const strayKeys: readonly (readonly [Record<string, string>, string, RegExp])[] = [
   [{ batchMx: '1' }, 'batchMx', /no such key. Did you mean batchMax\?/],
   [{ 'limit.bytesMax': '1' }, 'limit.bytesMax', /Did you mean limits\?/],
   [{ 'nodes.3.adress': 'x' }, 'nodes.3.adress', /Did you mean address\?/],
@@ -377,10 +388,10 @@ const unplaced: readonly (readonly [Record<string, string>, string, RegExp])[] =
   [{ 'labels.__proto__': 'x' }, 'labels.__proto__', /no such key/],
 ]
 
-for (const [keys, key, reason] of unplaced) {
-  test(`${key} has no place in the result, and is reported`, async () => {
-    const { value, refused, reasons } = await read(schema, keys)
-    equal([value?.isOn, refused], [false, [key]])
+for (const [keys, key, reason] of strayKeys) {
+  test(`${key} does not fit the schema, and is reported`, async () => {
+    const { value, rejectedKeys, reasons } = await read(schema, keys)
+    equal([value?.isOn, rejectedKeys], [false, [key]])
     assert.match(String(reasons), reason)
   })
 }
@@ -393,7 +404,8 @@ test('declared keys, and any key of a record or a loose object, are not reported
     'labels.a': 'x',
     'extra.a.b': 'x',
   }
-  equal((await read(schema, keys)).refused, [])
+
+  equal((await read(schema, keys)).rejectedKeys, [])
 })
 
 test.run()

@@ -1,5 +1,5 @@
-// The schema decides what is an array, an object or an empty section. So a restart never changes a valid
-// configuration.
+// The schema decides whether keys form an array, an object or an empty section, so a restart never changes a
+// valid configuration.
 
 import { deepStrictEqual, rejects } from 'node:assert'
 import { setImmediate } from 'node:timers/promises'
@@ -11,7 +11,7 @@ import { liveConfig } from './live-config.ts'
 
 type Keys = Record<string, string>
 
-const inApp = <Value>(keys: Record<string, Value>) =>
+const withPrefix = <Value>(keys: Record<string, Value>) =>
   Object.fromEntries(Object.entries(keys).map(([key, value]) => [`app.${key}`, value]))
 
 const open = (map: MemoryMap, schema: z.ZodType) => liveConfig({ map, prefix: 'app', schema, invalid() {} })
@@ -74,13 +74,15 @@ const deletions: Record<string, readonly [z.ZodType, Keys, string, unknown]> = {
   ],
 }
 
-for (const [name, [a, keys, deleted, expected]] of Object.entries(deletions)) {
+for (const [name, [field, keys, deleted, expected]] of Object.entries(deletions)) {
   test(`deleting ${name} has the same result before and after a restart`, async () => {
-    const schema = z.object({ a }).transform((value) => value.a)
-    const map = new MemoryMap(inApp(keys))
+    const schema = z.object({ a: field }).transform((value) => value.a)
+    const map = new MemoryMap(withPrefix(keys))
     const running = await open(map, schema)
+
     await map.delete(`app.${deleted}`)
     await setImmediate()
+
     for (const { value, problems } of [running, await open(map, schema)]) {
       deepStrictEqual([value, problems], [expected, []])
     }
@@ -88,17 +90,19 @@ for (const [name, [a, keys, deleted, expected]] of Object.entries(deletions)) {
 }
 
 test('JSON is parsed for an array or an object, but not for a string', async () => {
-  const map = new MemoryMap(inApp({ names: '["a","b"]', db: '{"pool":9}', text: '["a"]' }))
+  const map = new MemoryMap(withPrefix({ names: '["a","b"]', db: '{"pool":9}', text: '["a"]' }))
   const { value } = await open(map, z.object({ names, db, text: z.string() }))
   deepStrictEqual(value, { names: ['a', 'b'], db: { pool: 9 }, text: '["a"]' })
 })
 
-test('a problem names its key, also after a gap and inside JSON, and the last valid value stays', async () => {
+test('a problem names its key, even after a gap or inside JSON, and the last valid value is kept', async () => {
   const ports = z.array(z.int())
-  const map = new MemoryMap(inApp({ 'a.2': '1', 'a.10': '2', b: '[3]', c: '[4]' }))
+  const map = new MemoryMap(withPrefix({ 'a.2': '1', 'a.10': '2', b: '[3]', c: '[4]' }))
   const config = await open(map, z.object({ a: ports, b: ports, c: ports }))
-  map.change(inApp({ 'a.2': '5', 'a.10': 'x', b: '[3,"x"]', c: '[4' }))
+
+  map.change(withPrefix({ 'a.2': '5', 'a.10': 'x', b: '[3,"x"]', c: '[4' }))
   await setImmediate()
+
   deepStrictEqual(config.value, { a: [5, 2], b: [3], c: [4] })
   deepStrictEqual(
     config.problems.map(({ key }) => key),
@@ -106,7 +110,7 @@ test('a problem names its key, also after a gap and inside JSON, and the last va
   )
 })
 
-test('a default of the whole configuration applies without keys, and a recursive schema is not filled for ever', async () => {
+test('a top-level default applies to an empty map, and a recursive schema is not expanded forever', async () => {
   deepStrictEqual((await open(new MemoryMap(), db.default({ pool: 7 }))).value, { pool: 7 })
 
   const chain: z.ZodType = z.object({ next: z.lazy(() => chain).nullable() })
@@ -115,7 +119,7 @@ test('a default of the whole configuration applies without keys, and a recursive
 
 test('an invalid value does not become an empty section', async () => {
   for (const keys of [{ names: '["a"' }, { 'names.first': 'a' }] as Keys[]) {
-    await rejects(open(new MemoryMap(inApp(keys)), z.object({ names })), { name: 'ConfigError' })
+    await rejects(open(new MemoryMap(withPrefix(keys)), z.object({ names })), { name: 'ConfigError' })
   }
 })
 
@@ -135,6 +139,7 @@ function createScalar(random: Random): Model {
     [z.boolean(), [true, false]],
     [z.string(), ['1', 'on', '[]']],
   ])
+
   return {
     schema,
     draw(path) {
@@ -167,6 +172,7 @@ function createSection(random: Random, depth: number): Model {
         kind === 'array'
           ? parts.map((part) => part.value)
           : Object.fromEntries(parts.map((part) => [part.name, part.value]))
+
       if (random.below(6) === 0) return { keys: { [path]: JSON.stringify(value) }, value }
       return { keys: Object.assign({}, ...parts.map(({ keys }) => keys)), value }
     },
@@ -176,6 +182,7 @@ function createSection(random: Random, depth: number): Model {
 function createModel(random: Random, depth: number): Model {
   const model = depth === 0 || random.below(5) === 0 ? createScalar(random) : createSection(random, depth)
   if (random.below(2) === 0) return model
+
   const fallback = random.pick([undefined, model.draw('').value])
 
   return {
@@ -187,13 +194,13 @@ function createModel(random: Random, depth: number): Model {
   }
 }
 
-test("with random schemas and edits, the running value of valid keys equals a fresh start's", async () => {
+test('with random schemas and edits, a running configuration equals a freshly opened one', async () => {
   for (let seed = 1; seed <= (process.env['QUORATE_TEST_ALL'] === '1' ? 2_000 : 60); seed++) {
     const random = new Random(seed)
     const model = createModel(random, 3)
     const schema = z.object({ a: model.schema }).transform(({ a }) => a)
     let { keys } = model.draw('a')
-    const map = new MemoryMap(inApp(keys))
+    const map = new MemoryMap(withPrefix(keys))
     const running = await open(map, schema)
 
     for (let step = 0; step < 5; step++) {
@@ -201,8 +208,8 @@ test("with random schemas and edits, the running value of valid keys equals a fr
 
       // The keys change one by one, so the states in between may be invalid.
       for (const key of Object.keys({ ...keys, ...next.keys })) {
-        if (random.below(5) === 0) map.change(inApp({ [key]: 'nonsense' }))
-        map.change(inApp({ [key]: next.keys[key] }))
+        if (random.below(5) === 0) map.change(withPrefix({ [key]: 'nonsense' }))
+        map.change(withPrefix({ [key]: next.keys[key] }))
       }
 
       keys = next.keys
@@ -215,15 +222,15 @@ test("with random schemas and edits, the running value of valid keys equals a fr
   }
 })
 
-test('a start fails if the only item of a list or record is invalid, and there is no default', async () => {
-  for (const a of [z.array(z.int()), flags]) {
-    await rejects(open(new MemoryMap({ 'app.a.0': 'bad' }), z.object({ a })), { name: 'ConfigError' })
+test('opening fails if the only item of a list or record is invalid and there is no default', async () => {
+  for (const field of [z.array(z.int()), flags]) {
+    await rejects(open(new MemoryMap({ 'app.a.0': 'bad' }), z.object({ a: field })), { name: 'ConfigError' })
   }
 })
 
-test('a stray key in a list is rejected alone', async () => {
+test('a stray key in a list is rejected without affecting the other items', async () => {
   const { value, problems } = await open(
-    new MemoryMap(inApp({ 'a.0': 'x', 'a.y': 'y' })),
+    new MemoryMap(withPrefix({ 'a.0': 'x', 'a.y': 'y' })),
     z.object({ a: names }),
   )
   deepStrictEqual([value, problems.map(({ key }) => key)], [{ a: ['x'] }, ['app.a.y']])

@@ -1,4 +1,4 @@
-// The ready-made schemas, with the map of a Corosync with two nodes.
+// Tests the built-in schemas against the map of a two-node Corosync cluster.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
@@ -8,7 +8,7 @@ import type { ConfigError, ConfigProblem } from '../live-config/problems.ts'
 import { MemoryMap } from '../memory-map.ts'
 import { configuredTotem, nodeList, quorum, runtimeMembers, totem } from './corosync.ts'
 
-const corosync = (): MemoryMap =>
+const createCorosyncMap = (): MemoryMap =>
   new MemoryMap({
     'nodelist.local_node_pos': 1,
     'nodelist.node.0.name': 'node1',
@@ -36,23 +36,22 @@ const corosync = (): MemoryMap =>
     'totem.token': 1000,
   })
 
-test('totem has the values in force, in milliseconds', async () => {
-  const { value } = await liveConfig({ map: corosync(), ...totem })
+test('totem has the effective values, in milliseconds', async () => {
+  const { value } = await liveConfig({ map: createCorosyncMap(), ...totem })
   assert.equal([value.tokenMs, value.consensusMs, value.joinMs, value.mergeMs], [1000, 1200, 50, undefined])
   assert.equal(value.links, [{ link: 0, pingIntervalMs: 250, pingTimeoutMs: 500 }])
 })
 
-test('configuredTotem has the values of corosync.conf, and a cluster name of digits stays a string', async () => {
-  const { value } = await liveConfig({ map: corosync(), ...configuredTotem })
+test('configuredTotem has the values from corosync.conf, and a numeric cluster name stays a string', async () => {
+  const { value } = await liveConfig({ map: createCorosyncMap(), ...configuredTotem })
   assert.equal([value.clusterName, value.tokenMs, value.consensusMs], ['7', 1000, undefined])
 })
 
 test('nodeList has the nodes with their addresses and votes, and the local node', async () => {
-  const { value } = await liveConfig({ map: corosync(), ...nodeList })
+  const { value } = await liveConfig({ map: createCorosyncMap(), ...nodeList })
+
   const second = { nodeid: 2, name: undefined, votes: 3, addresses: { 0: '10.0.0.2' } }
-
   const first = { nodeid: 1, name: 'node1', votes: 1, addresses: { 0: '10.0.0.1', 1: '10.1.0.1' } }
-
   assert.equal(value, { nodes: [first, second], local: second })
 })
 
@@ -71,8 +70,8 @@ test('a node list whose positions have gaps is read in ascending order', async (
   )
 })
 
-test('quorum converts numbers to booleans, and text to numbers', async () => {
-  const { value } = await liveConfig({ map: corosync(), ...quorum })
+test('quorum converts numbers to booleans, and strings to numbers', async () => {
+  const { value } = await liveConfig({ map: createCorosyncMap(), ...quorum })
 
   assert.is(value.twoNode, true)
   assert.is(value.waitForAll, undefined)
@@ -80,7 +79,7 @@ test('quorum converts numbers to booleans, and text to numbers', async () => {
 })
 
 test('runtimeMembers lists the nodes that were seen, and follows their status', async () => {
-  const map = corosync()
+  const map = createCorosyncMap()
   const config = await liveConfig({ map, ...runtimeMembers })
 
   const addresses = { 0: '10.0.0.1', 1: '10.1.0.1' }
@@ -91,13 +90,12 @@ test('runtimeMembers lists the nodes that were seen, and follows their status', 
   assert.is(config.value[0]?.status, 'left')
 })
 
-test('runtimeMembers lists a node only when all of its keys exist, and reports no problem before', async () => {
-  const map = corosync()
+test('runtimeMembers lists a node only once all its keys exist, and reports no problem in the meantime', async () => {
+  const map = createCorosyncMap()
   const problems: ConfigProblem[] = []
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
   const config = await liveConfig({ map, ...runtimeMembers, invalid })
   const reported: number[] = []
-
   config.on('change', ({ value }) => void reported.push(value.length))
 
   for (const [name, value] of Object.entries({ ip: 'r(0) ip(10.0.0.2) ', join_count: 1, status: 'joined' })) {
@@ -127,8 +125,8 @@ test('with an empty map, there are no nodes, members or settings, and totem fail
   )
 })
 
-test('a wrong value is reported with its key', async () => {
-  const map = corosync()
+test('an invalid value is reported with its key', async () => {
+  const map = createCorosyncMap()
   const problems: ConfigProblem[] = []
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
   const config = await liveConfig({ map, ...nodeList, invalid })
@@ -152,7 +150,7 @@ test('a wrong value is reported with its key', async () => {
   )
 })
 
-test('a value in the place of a section is reported', async () => {
+test('a plain value is reported where a section is expected', async () => {
   for (const key of ['nodelist.node.0', 'nodelist.node']) {
     const problems: ConfigProblem[] = []
     const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)

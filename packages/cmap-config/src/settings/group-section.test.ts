@@ -13,16 +13,18 @@ import { LocalMap } from './local-map.ts'
 const settings = z.object({ step: z.int().default(1) })
 const machine = defineMachine({ name: 'sum', version: 1, settings, initial: () => ({}), reducers: {} })
 
-test('rule 4: a key counts at the start, even if the group is ready before the section follows the map', async () => {
+test('rule 4: a key applies at startup, even if the group is ready before the section follows the map', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const open = (nodeid: number) => {
     const storage = new MemoryDisk().open()
     return openReplica({ machine, group: 'sum', voters: [1, 2], transport: network.node(nodeid), storage })
   }
+
   await using replica = await open(1)
   const map = await LocalMap.open(new MemoryMap({ 'q.step': 5 }), 'q.')
   const host = { replica: replica as Replica, map, warn() {} }
   const sections = replica.internals.settingsSections.map((section) => new GroupSection(host, section))
+
   await using _other = await open(2)
   await replica.ready()
   // A premature round would need one read, and then a few turns for its write-back.
@@ -31,7 +33,8 @@ test('rule 4: a key counts at the start, even if the group is ready before the s
   map.follow(sections)
   await waitUntil(() => sections.every(({ isStarting }) => !isStarting))
   is(replica.state.settings.step, 5)
-  for (const each of [...sections, map]) each.close()
+
+  for (const resource of [...sections, map]) resource.close()
 })
 
 test.run()

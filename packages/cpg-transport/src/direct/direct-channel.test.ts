@@ -21,16 +21,16 @@ const members = [1, 2, 3].map((nodeid) => ({ nodeid, pid: 7 }))
 let opened: { close(): void }[] = []
 
 test.after.each(() => {
-  for (const each of opened) each.close()
+  for (const resource of opened) resource.close()
   opened = []
 })
 
-function closed(socket: Socket): Promise<void> {
+function waitForClose(socket: Socket): Promise<void> {
   socket.on('error', () => {}).resume()
   return new Promise((resolve) => socket.on('close', () => resolve()))
 }
 
-/** A member whose announcements reach only those to whom the test gives them. */
+/** A member whose announcements the test delivers by hand. */
 class Node {
   readonly self: Member
   readonly channel: DirectChannel
@@ -76,13 +76,13 @@ async function introduce(a: Node, b: Node): Promise<void> {
   await waitUntil(() => a.connected.includes(b.self.nodeid) && b.connected.includes(a.self.nodeid))
 }
 
-/** Returns whether the handshake of a client succeeds. */
+/** Returns whether a client's handshake succeeds. */
 function authenticates(socket: Socket): Promise<boolean> {
   opened.push({ close: () => socket.destroy() })
-  return Promise.race([closed(socket), once(socket, 'secureConnect').catch(() => {})]).then(Boolean)
+  return Promise.race([waitForClose(socket), once(socket, 'secureConnect').catch(() => {})]).then(Boolean)
 }
 
-test('messages of any allowed size arrive in both directions, also if one member cannot listen', async () => {
+test('messages of any allowed size arrive in both directions, even if one member cannot listen', async () => {
   for (const hosts of [['127.0.0.1'], []]) {
     const a = await Node.open(1, hosts)
     const b = await Node.open(2)
@@ -110,20 +110,20 @@ test('a connection closes when the peer leaves the view, and late announcements 
 
   b.channel.handleView([b.self])
   equal(b.connected, [])
-
   await waitUntil(() => a.connected.length === 0)
+
   const keys = new KeyPair()
   b.channel.handleAnnouncement(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
   const psk = keys.derivePsk(b.announcement.publicKey, '1:7', '2:7') as Buffer
   is(await authenticates(dial(b.endpoint, '1:7', psk)), false)
 })
 
-test('a client needs the private key of the member that it names', async () => {
+test('a client needs the private key of the member that it claims to be', async () => {
   const server = await Node.open(3)
   const first = new KeyPair()
   const second = new KeyPair()
-  const announce = (member: number, { publicKey }: KeyPair): void =>
-    server.channel.handleAnnouncement(members[member] as Member, { publicKey, endpoints: [server.endpoint] })
+  const announce = (index: number, { publicKey }: KeyPair): void =>
+    server.channel.handleAnnouncement(members[index] as Member, { publicKey, endpoints: [server.endpoint] })
   const tryAs = (identity: string, keys: KeyPair, client = identity): Promise<boolean> =>
     authenticates(
       dial(server.endpoint, identity, keys.derivePsk(server.announcement.publicKey, client, '3:7') as Buffer),
@@ -140,7 +140,7 @@ test('a client needs the private key of the member that it names', async () => {
   is(await tryAs('1:7', first), true)
 })
 
-test("a member that announces another one's key and port does not get that member's connection", async () => {
+test("a member cannot hijack another member's connection by announcing its key and port", async () => {
   const client = new KeyPair()
   const server = await Node.open(3)
 
@@ -165,19 +165,19 @@ test('a server that presents a certificate instead of the PSK is rejected', asyn
   is(await authenticates(dial({ host: '127.0.0.1', port }, '1:7', randomBytes(32))), false)
 })
 
-test('a flood of silent connections is bounded, and displaces no handshake of another host', async () => {
+test("a flood of silent connections is bounded, and does not evict another host's handshake", async () => {
   const a = await Node.open(1)
   const b = await Node.open(2)
   const bystander = connect(b.endpoint)
-
   await once(bystander, 'connect')
-  const order: Socket[] = []
+
+  const closeOrder: Socket[] = []
   const flood = Array.from({ length: 100 }, () => connect({ ...b.endpoint, localAddress: '127.0.0.2' }))
-  for (const socket of [bystander, ...flood]) void closed(socket).then(() => order.push(socket))
-  await waitUntil(() => order.length >= 37)
+  for (const socket of [bystander, ...flood]) void waitForClose(socket).then(() => closeOrder.push(socket))
+  await waitUntil(() => closeOrder.length >= 37)
 
   // The bystander is the oldest connection, so the timeout would close it first.
-  ok(order[0] !== bystander)
+  ok(closeOrder[0] !== bystander)
 
   await introduce(a, b)
 })
@@ -192,6 +192,7 @@ test('invalid keys and announcements are ignored', async () => {
     decodeFrame(encodeAnnouncement({ ...node.announcement, endpoints }))
   const endpoints = Array(8).fill({ host: 'fd00:1111:2222:3333:4444:5555:6666:7777', port: 65_535 })
   equal(decode(...endpoints), { ...node.announcement, type: 'announcement', endpoints })
+
   for (const endpoint of [
     { host: 'example.org', port: 1 },
     { host: '::1', port: 0 },
@@ -240,7 +241,7 @@ test('frames may be split anywhere, and one that is too long closes the connecti
   equal([received.length, socket.destroyed], [3, true])
 })
 
-test('a member stays on the first link if the peer rejects it, because its announcement is late', async () => {
+test('a member retries the first link if the peer rejects it because of a late announcement', async () => {
   const dialed: number[] = []
   const endpoints: Endpoint[] = []
 
@@ -254,7 +255,7 @@ test('a member stays on the first link if the peer rejects it, because its annou
   const { channel } = await Node.open(1)
   channel.handleAnnouncement(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
 
-  // A link that keeps failing is given up nevertheless.
+  // A link that keeps failing is eventually abandoned.
   await waitUntil(() => dialed.includes(1))
 
   equal(dialed.slice(0, 4), [0, 0, 0, 0])

@@ -14,7 +14,7 @@ test('a guard that starts only after its parent has died still finds the child b
   const child = spawn('cat', { env: { PATH: process.env['PATH'], QUORATE_LEASE: mark } })
   const exit = once(child, 'exit')
 
-  // The parent has died before it could send the process id of the child.
+  // The parent died before it could send the child's PID.
   const input = `+ 0 ${mark} ${process.hrtime.bigint() + 3_600_000_000_000n}\n`
   spawnSync('perl', ['-e', guardProgram(deadParent, systemCalls as SystemCalls)], { input })
   child.stdin.destroy()
@@ -34,10 +34,10 @@ async function startMarked(script: string) {
 }
 
 // The target is another process, so the guard has only the mark.
-const lines = {
+const guardCommands = {
   SIGTERM: (mark: string) => `${constants.signals.SIGTERM} ${process.pid} ${mark}\n`,
   SIGKILL: (mark: string) => `${constants.signals.SIGKILL} ${process.pid} ${mark}\n`,
-  'the end of a lease': (mark: string) => `+ 0 ${mark} 0\n`,
+  'lease expiry': (mark: string) => `+ 0 ${mark} 0\n`,
 }
 const scripts = {
   'call execve(2)': `echo; again='exec sh -c "$0" "$0"'; exec sh -c "$again" "$again"`,
@@ -48,13 +48,14 @@ for (const [cause, activity] of [
   ['SIGTERM', 'call execve(2)'],
   ['SIGKILL', 'call execve(2)'],
   ['SIGKILL', 'call fork(2)'],
-  ['the end of a lease', 'call execve(2)'],
-  ['the end of a lease', 'call fork(2)'],
+  ['lease expiry', 'call execve(2)'],
+  ['lease expiry', 'call fork(2)'],
 ] as const) {
   test(`${cause} reaches processes that ${activity} during the search`, async () => {
     const started = await Promise.all(Array.from({ length: 12 }, () => startMarked(scripts[activity])))
-    const input = started.map(({ mark }) => lines[cause](mark)).join('')
+    const input = started.map(({ mark }) => guardCommands[cause](mark)).join('')
     const listRunning = () => started.filter(({ child }) => !child.stdout.closed)
+
     spawnSync('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], { input })
 
     try {

@@ -14,7 +14,7 @@ import { guardProgram } from './guard-program.ts'
 import { type LeasedOptions, LeasedProcessError, spawnLeased } from './index.ts'
 import { type SystemCalls, systemCalls } from './perl.ts'
 
-const program = fileURLToPath(new URL('./parent.test-support.ts', import.meta.url))
+const parentScript = fileURLToPath(new URL('./parent.test-support.ts', import.meta.url))
 const hourMs = 3_600_000
 const fromNow = (ms: number): bigint => process.hrtime.bigint() + BigInt(ms * 1e6)
 
@@ -23,7 +23,7 @@ interface ParentResponse {
   readonly endNs: string
 }
 
-/** Makes a parent set the end of its child's lease to `ms` from now. */
+/** Tells a parent to let its child's lease expire `ms` from now. */
 async function extend(parent: ChildProcess, ms: number): Promise<ParentResponse> {
   parent.send(ms)
   return (await once(parent, 'message'))[0]
@@ -31,27 +31,28 @@ async function extend(parent: ChildProcess, ms: number): Promise<ParentResponse>
 
 /** Starts parent.test-support.ts. `beats` grows as long as its child runs. */
 function startParent(): { parent: ChildProcess; beats: bigint[] } {
-  const parent = fork(program, { silent: true })
+  const parent = fork(parentScript, { silent: true })
   const beats: bigint[] = []
   createInterface(parent.stdout as Readable).on('line', (line) => beats.push(BigInt(line)))
   return { parent, beats }
 }
 
 /** Returns the process ids of a parent's guards. */
-const guardsOf = ({ pid }: ChildProcess): number[] =>
+const findGuards = ({ pid }: ChildProcess): number[] =>
   readdirSync('/proc')
     .map(Number)
-    .filter((each) => read(`/proc/${each}/cmdline`).startsWith(`quorate-guard of process ${pid}`))
+    .filter((candidate) => read(`/proc/${candidate}/cmdline`).startsWith(`quorate-guard of process ${pid}`))
 
-for (const way of ['is paused', 'has a blocked event loop']) {
-  test(`a child ends before its extended lease expires if its parent ${way}`, async () => {
+for (const fault of ['is paused', 'has a blocked event loop']) {
+  test(`a child is killed before its extended lease expires if its parent ${fault}`, async () => {
     const { parent, beats } = startParent()
 
     await waitUntil(() => beats.length > 0)
-    const first = BigInt((await extend(parent, 3_000)).endNs)
+    const firstExpiryNs = BigInt((await extend(parent, 3_000)).endNs)
     const { pid, endNs } = await extend(parent, 6_000)
-    await waitUntil(() => (beats.at(-1) as bigint) > first)
-    if (way === 'is paused') parent.kill('SIGSTOP')
+    await waitUntil(() => (beats.at(-1) as bigint) > firstExpiryNs)
+
+    if (fault === 'is paused') parent.kill('SIGSTOP')
     else parent.send('hang')
     await waitUntil(() => hasEnded(pid))
     parent.kill('SIGKILL')
@@ -61,9 +62,10 @@ for (const way of ['is paused', 'has a blocked event loop']) {
   })
 }
 
-test('a child ends at once if its parent is killed', async () => {
+test('a child is killed immediately if its parent is killed', async () => {
   const { parent } = startParent()
   const { pid } = await extend(parent, hourMs)
+
   parent.kill('SIGKILL')
   await waitUntil(() => hasEnded(pid))
 })
@@ -73,24 +75,24 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
     const { parent } = startParent()
     const { pid } = await extend(parent, hourMs)
 
-    // `guardsOf` finds a guard by its name, which it gets shortly after its start.
-    await waitUntil(() => guardsOf(parent).length > 0)
-    const [first] = guardsOf(parent) as [number]
-    process.kill(first, signal)
-    await waitUntil(() => guardsOf(parent).some((each) => each !== first))
+    // A guard is found by its process name, which it sets shortly after it starts.
+    await waitUntil(() => findGuards(parent).length > 0)
+    const [firstGuard] = findGuards(parent) as [number]
+    process.kill(firstGuard, signal)
+    await waitUntil(() => findGuards(parent).some((guard) => guard !== firstGuard))
 
-    // Once the parent answers, it has also told the new guard about the child.
+    // By the time the parent responds, it has told the new guard about the child.
     await extend(parent, hourMs)
     parent.kill('SIGKILL')
     await waitUntil(() => hasEnded(pid))
 
-    ok(hasEnded(first))
+    ok(hasEnded(firstGuard))
   })
 }
 
 /**
  * Starts a guard, and sends `lines` to it, as a parent does. guard-program.ts describes the lines. Resolves
- * when the guard has answered.
+ * when the guard responds.
  */
 async function startGuard(...lines: string[]): Promise<ChildProcessByStdio<Writable, Readable, null>> {
   const guard = spawn('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], {
@@ -101,16 +103,17 @@ async function startGuard(...lines: string[]): Promise<ChildProcessByStdio<Writa
   return guard
 }
 
-test('a guard that continues after SIGSTOP reads the new leases before it ends a child', async () => {
+test('a guard that resumes after SIGSTOP reads the new leases before it kills a child', async () => {
   const child = spawn('sleep', ['1000'], { detached: true })
-  const first = fromNow(3_000)
-  const guard = await startGuard(`= -${child.pid} ${randomUUID()} ${first}`)
+  const firstExpiryNs = fromNow(3_000)
+  const guard = await startGuard(`= -${child.pid} ${randomUUID()} ${firstExpiryNs}`)
 
   guard.kill('SIGSTOP')
   guard.stdin.write('=\n')
-  await waitUntil(() => process.hrtime.bigint() > first)
+  await waitUntil(() => process.hrtime.bigint() > firstExpiryNs)
   guard.kill('SIGCONT')
   await once(guard.stdout, 'data')
+
   guard.stdin.end()
   await once(guard, 'exit')
 
@@ -119,17 +122,17 @@ test('a guard that continues after SIGSTOP reads the new leases before it ends a
   child.kill()
 })
 
-test('a guard ends a child even if the parent was paused before it could send the process id of the child', async () => {
+test("a guard kills a child even if the parent was paused before it could send the child's PID", async () => {
   const mark = randomUUID()
-  const other = randomUUID()
+  const otherMark = randomUUID()
   const start = (lease: string): ChildProcess =>
     spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: lease } })
   const child = start(mark)
-  const bystander = start(other)
-  const ended = once(child, 'exit')
+  const bystander = start(otherMark)
+  const exited = once(child, 'exit')
 
   const guard = await startGuard(`= 0 ${mark} ${fromNow(0)}`)
-  equal(await ended, [null, 'SIGKILL'])
+  equal(await exited, [null, 'SIGKILL'])
 
   guard.stdin.end()
   await once(guard, 'exit')
@@ -146,16 +149,16 @@ test('if a guard reads several signals together, it sends all of them', async ()
   ]) {
     const mark = randomUUID()
     const child = spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: mark } })
-    const ended = once(child, 'exit')
+    const exited = once(child, 'exit')
     const guard = await startGuard(...signals.map((signal) => `${signal} ${process.pid} ${mark}`))
 
     guard.stdin.end()
 
-    equal(await ended, [null, 'SIGTERM'])
+    equal(await exited, [null, 'SIGTERM'])
   }
 })
 
-/** A lease of an hour that a test can lose. */
+/** A one-hour lease that a test can lose. */
 function openLease(): { lease: LeasedOptions['lease']; lose: () => void } {
   const controller = new AbortController()
   const endNs = fromNow(hourMs)
@@ -171,19 +174,23 @@ async function firstLine({ stdout }: ChildProcess): Promise<string> {
 }
 
 for (const detached of [true, false]) {
-  const where = detached ? 'in a process group of its own' : 'in the group of its parent'
+  const where = detached ? 'in its own process group' : "in its parent's process group"
 
-  test(`if a child is ${where}, a lost lease ends it and its descendants, but no other process`, async () => {
+  test(`if a child is ${where}, a lost lease kills it and its descendants, but no other process`, async () => {
     const { lease, lose } = openLease()
     const bystander = spawn('sleep', ['1000'])
-    const deaf = "trap '' TERM; echo $$; while :; do sleep 0.1; done"
-    const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', deaf], { lease, killAfterMs: 300, detached })
+    const ignoreSigterm = "trap '' TERM; echo $$; while :; do sleep 0.1; done"
+    const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', ignoreSigterm], {
+      lease,
+      killAfterMs: 300,
+      detached,
+    })
     const pid = Number(await firstLine(child))
-    const ended = once(child, 'exit')
+    const exited = once(child, 'exit')
 
     lose()
-    // The outer shell obeys SIGTERM.
-    equal(await ended, [null, 'SIGTERM'])
+    // The outer shell exits on SIGTERM.
+    equal(await exited, [null, 'SIGTERM'])
 
     await waitUntil(() => hasEnded(pid))
     is(hasEnded(bystander.pid as number), false)
@@ -191,33 +198,34 @@ for (const detached of [true, false]) {
     bystander.kill()
   })
 
-  test(`child.kill() signals a child ${where} and all that it has started`, async () => {
+  test(`child.kill() signals a child ${where} and its descendants`, async () => {
     const { lease } = openLease()
     const script = 'sleep 1000 & echo $!; wait'
     const child = spawnLeased('sh', ['-c', script], { lease, detached })
     const pid = Number(await firstLine(child))
 
-    const ended = once(child, 'exit')
+    const exited = once(child, 'exit')
     is(child.kill(), true)
-    equal(await ended, [null, 'SIGTERM'])
+    equal(await exited, [null, 'SIGTERM'])
 
     await waitUntil(() => hasEnded(pid))
     is(child.kill(), false)
   })
 }
 
-test('a lost lease ends a descendant that has another process group and an empty environment', async () => {
+test('a lost lease kills a descendant that has another process group and an empty environment', async () => {
   const { lease, lose } = openLease()
   const script = `env -i timeout 1000 sh -c 'echo $$; exec sleep 1000'; true`
   const pid = Number(await firstLine(spawnLeased('sh', ['-c', script], { lease })))
+
   lose()
   await waitUntil(() => hasEnded(pid))
 })
 
-test('the commands of a shell can clean up after the shell has ended', async () => {
+test("a shell's commands can clean up after the shell has exited", async () => {
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
-  const hold = (ended: Promise<unknown>) => held.push(ended)
+  const hold = (exited: Promise<unknown>) => held.push(exited)
   const job = "trap 'sleep 0.2; echo cleaned; exit' TERM; echo; while :; do sleep 0.01; done"
   const child = spawnLeased('sh', ['-c', 'sh -c "$0"; true', job], { lease: { ...lease, waitUntil: hold } })
 
@@ -231,12 +239,12 @@ test('the commands of a shell can clean up after the shell has ended', async () 
   await Promise.all(held)
 })
 
-test('a zombie in the process group of an ended child does not hold the lease', async () => {
+test('a zombie in the process group of a terminated child does not hold the lease', async () => {
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
-  const hold = (ended: Promise<unknown>) => held.push(ended)
+  const hold = (exited: Promise<unknown>) => held.push(exited)
 
-  // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and ends there. The
+  // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and exits there. The
   // first fork never calls wait(2), so this child stays a zombie.
   const script = `my $group = $$; $| = 1;
     if (!fork) {
@@ -248,6 +256,7 @@ test('a zombie in the process group of an ended child does not hold the lease', 
 
   const child = spawnLeased('perl', ['-e', script], { lease: { ...lease, waitUntil: hold } })
   const pid = Number(await firstLine(child))
+
   lose()
   await Promise.all(held)
   await waitUntil(() => hasEnded(pid))
@@ -273,7 +282,7 @@ test('a child receives SIGTERM even if killAfterMs is infinite', async () => {
   equal(await once(child, 'exit'), [null, 'SIGTERM'])
 })
 
-test('if a child ends by itself, the processes that it has started keep running', async () => {
+test('if a child exits normally, its descendants keep running', async () => {
   const { lease, lose } = openLease()
   const child = spawnLeased('sh', ['-c', 'sleep 1000 > /dev/null 2>&1 & echo $!'], { lease })
   const closed = once(child, 'close')
@@ -281,6 +290,7 @@ test('if a child ends by itself, the processes that it has started keep running'
 
   await closed
   lose()
+
   const next = openLease()
   const other = spawnLeased('sleep', ['1000'], { lease: next.lease })
   next.lose()
@@ -319,13 +329,13 @@ test('nothing is started without a lease, or without a guard', async () => {
   lose()
   throws(() => spawnLeased('true', [], { lease }), /^lost$/)
 
-  const parent = fork(program, { silent: true, env: { ...process.env, PATH: '/nowhere' } })
-  let errors = ''
+  const parent = fork(parentScript, { silent: true, env: { ...process.env, PATH: '/nowhere' } })
+  let stderr = ''
   parent.stderr?.on('data', (data) => {
-    errors += data
+    stderr += data
   })
   await once(parent, 'close')
-  ok(errors.includes("code: 'no-guard'"), errors)
+  ok(stderr.includes("code: 'no-guard'"), stderr)
 })
 
 test.run()

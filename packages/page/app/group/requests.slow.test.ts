@@ -1,4 +1,4 @@
-// Which node the page uses, and what it tells its user. The fail-over itself is tested in `@quorate/client`.
+// Tests which node the page uses and what it tells its user. Failover itself is tested in `@quorate/client`.
 
 import { once } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
@@ -16,7 +16,7 @@ const json =
   (response) =>
     response.writeHead(status).end(JSON.stringify(body))
 const ok = (result: unknown): Responder => json(200, { result })
-const refuse = (status: number, code: string): Responder =>
+const rejectWith = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })
 const dead: Responder = (response) => response.destroy()
 const stream =
@@ -30,22 +30,22 @@ test.after.each(() => {
   for (const server of servers.splice(0)) server.close().closeAllConnections()
 })
 
-/**
- * Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node.
- */
-async function stage(responses: { a: Responder[]; b: Responder[] }) {
-  const asked: string[] = []
+/** Starts two nodes that send these responses in order and then repeat the last. The page uses node `a`. */
+async function startNodes(responses: { a: Responder[]; b: Responder[] }) {
+  const requested: string[] = []
   const keys: unknown[] = []
+
   const start = async (name: 'a' | 'b'): Promise<string> => {
-    const left = responses[name]
+    const remaining = responses[name]
     const server = createStandIn(({ url, headers }, response) => {
       if (url === '/websocket') return void response.writeHead(404).end()
+
       if ('quorate-client' in headers) {
         keys.push(`${headers['quorate-client']} ${headers['quorate-sequence']}`)
       }
 
-      asked.push(`${name}${url}`)
-      const respond = left.length > 1 ? left.shift() : left[0]
+      requested.push(`${name}${url}`)
+      const respond = remaining.length > 1 ? remaining.shift() : remaining[0]
       respond?.(response)
     })
 
@@ -58,7 +58,7 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const b = await start('b')
   const requests = new Requests(a, null)
   requests.setFallbacks([b])
-  return { requests, asked, keys, a, b }
+  return { requests, requested, keys, a, b }
 }
 
 const get = (requests: Requests) => requests.query(({ store }) => store.query.get, { key: 'x' })
@@ -66,7 +66,7 @@ const put = (requests: Requests) => requests.submit(({ store }) => store.submit.
 const follow = (requests: Requests, listener: (snapshot: LiveSnapshot<unknown>, isFirst: boolean) => void) =>
   requests.follow(({ jobs }) => jobs.live.changes, undefined, listener)
 
-const failureOf = (response: Promise<unknown>): Promise<ServiceError> =>
+const catchError = (response: Promise<unknown>): Promise<ServiceError> =>
   response.then(
     () => Promise.reject(new Error('not refused')),
     (error) => error,
@@ -80,68 +80,67 @@ function followUntil(
 ): Promise<string[]> {
   const calls: string[] = []
   return new Promise((resolve) => {
-    const end = follow(requests, ({ value, isLive }, isFirst) => {
+    const unsubscribe = follow(requests, ({ value, isLive }, isFirst) => {
       if (!isLive) return
       calls.push(...(isFirst ? ['open'] : []), `${value}`)
       if (value !== last) return void onEvent()
-      end()
+      unsubscribe()
       resolve(calls)
     })
   })
 }
 
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
-  for (const failing of [dead, refuse(503, 'no-quorum')]) {
-    const { requests, asked, b } = await stage({ a: [failing], b: [ok({ value: 1 })] })
+  for (const failing of [dead, rejectWith(503, 'no-quorum')]) {
+    const { requests, requested, b } = await startNodes({ a: [failing], b: [ok({ value: 1 })] })
 
     equal(await get(requests), { value: 1 })
 
     await get(requests)
-    equal(asked, ['a/queries/store/get', 'b/queries/store/get', 'b/queries/store/get'])
+    equal(requested, ['a/queries/store/get', 'b/queries/store/get', 'b/queries/store/get'])
     is(requests.url.value, b)
   }
 })
 
-const time = ok({ nowMs: 0 })
+const clusterTime = ok({ nowMs: 0 })
 
-test('a command without an answer is sent to the next node, with the same sequence number', async () => {
-  for (const failing of [dead, refuse(503, 'no-quorum'), refuse(504, 'deadline-exceeded')]) {
-    const { requests, keys } = await stage({ a: [time, failing], b: [ok({ version: 2 })] })
+test('a command without a response is sent to the next node, with the same sequence number', async () => {
+  for (const failing of [dead, rejectWith(503, 'no-quorum'), rejectWith(504, 'deadline-exceeded')]) {
+    const { requests, keys } = await startNodes({ a: [clusterTime, failing], b: [ok({ version: 2 })] })
     equal(await put(requests), { version: 2 })
     equal([keys.length, new Set(keys).size], [2, 1])
   }
 })
 
 test('a command is in doubt only if no node can tell its outcome', async () => {
-  const forbidden = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+  const forbidden = await startNodes({ a: [rejectWith(401, 'unauthorized')], b: [dead] })
+  is((await catchError(put(forbidden.requests))).message, 'unauthorized!')
 
-  is((await failureOf(put(forbidden.requests))).message, 'unauthorized!')
-
-  const { requests } = await stage({ a: [time, dead], b: [refuse(401, 'unauthorized')] })
-  match((await failureOf(put(requests))).message, /may have been made/)
+  const { requests } = await startNodes({ a: [clusterTime, dead], b: [rejectWith(401, 'unauthorized')] })
+  match((await catchError(put(requests))).message, /may have been made/)
 })
 
-test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {
-  const { requests, a } = await stage({ a: [refuse(503, 'no-quorum')], b: [dead] })
+test('if no node can serve a request, the page stays with its node, and says whether any node responded', async () => {
+  const { requests, a } = await startNodes({ a: [rejectWith(503, 'no-quorum')], b: [dead] })
 
-  const { message, cause } = await failureOf(get(requests))
+  const { message, cause } = await catchError(get(requests))
   equal([message, requests.url.value], ['no-quorum!', a])
   instance(cause, ServiceError)
 
-  const allDead = await stage({ a: [dead], b: [dead] })
-  is((await failureOf(get(allDead.requests))).message, 'No node responds.')
+  const allDead = await startNodes({ a: [dead], b: [dead] })
+  is((await catchError(get(allDead.requests))).message, 'No node responds.')
 })
 
 test('all streams move to another node when a request finds that their node has failed', async () => {
-  const { requests } = await stage({ a: [stream('from a'), dead], b: [ok({}), stream('from b')] })
+  const { requests } = await startNodes({ a: [stream('from a'), dead], b: [ok({}), stream('from b')] })
 
   const calls = await followUntil('from b', requests, () => get(requests))
 
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 
-test('a stream can move to a node that the page has learned of after its start', async () => {
-  const { requests, b } = await stage({ a: [stream('from a'), dead], b: [stream('from b')] })
+test('a stream can move to a node that the page discovered after the stream was opened', async () => {
+  const { requests, b } = await startNodes({ a: [stream('from a'), dead], b: [stream('from b')] })
 
   requests.setFallbacks([])
   const calls = await followUntil('from b', requests, () => requests.setFallbacks([b]))
@@ -149,49 +148,50 @@ test('a stream can move to a node that the page has learned of after its start',
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 
-test('a stream without events only restarts', async () => {
+test('a stream that closes without events is reopened without notifying the listener', async () => {
   const empty: Responder = (response) =>
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
-
-  const { requests } = await stage({ a: [empty], b: [stream('from b')] })
+  const { requests } = await startNodes({ a: [empty], b: [stream('from b')] })
 
   equal(await followUntil('from b', requests), ['open', 'from b'])
 })
 
 test('if the nodes have too many streams, the stream is opened later', async () => {
-  const full = refuse(429, 'too-many-streams')
-
-  const { requests } = await stage({ a: [full, full, stream('later')], b: [dead] })
+  const full = rejectWith(429, 'too-many-streams')
+  const { requests } = await startNodes({ a: [full, full, stream('later')], b: [dead] })
 
   equal(await followUntil('later', requests), ['open', 'later'])
 })
 
 test('a stream reports that it is rejected for lack of a valid token', async () => {
-  const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+  const { requests, requested } = await startNodes({ a: [rejectWith(401, 'unauthorized')], b: [dead] })
 
   const error = await new Promise<ServiceError>((resolve) => {
-    const end = follow(requests, ({ error }) => {
+    const unsubscribe = follow(requests, ({ error }) => {
       if (error === undefined) return
-      end()
+      unsubscribe()
       resolve(error)
     })
   })
 
-  equal([error.code, asked.length], ['unauthorized', 1])
+  equal([error.code, requested.length], ['unauthorized', 1])
 })
 
 test('without a majority, a query returns the last state that the node knew', async () => {
-  const { requests, asked } = await stage({ a: [refuse(503, 'no-quorum'), ok({ value: 1 })], b: [dead] })
+  const { requests, requested } = await startNodes({
+    a: [rejectWith(503, 'no-quorum'), ok({ value: 1 })],
+    b: [dead],
+  })
   equal(await get(requests), { value: 1 })
-  is(asked.at(-1), 'a/queries/store/get?stale=true')
+  is(requested.at(-1), 'a/queries/store/get?stale=true')
 })
 
-test('a setting of one node does not fail over, and needs no cluster time', async () => {
-  const { requests, asked, a } = await stage({ a: [dead, ok({})], b: [ok({})] })
+test('changing a per-node setting does not fail over, and needs no cluster time', async () => {
+  const { requests, requested, a } = await startNodes({ a: [dead, ok({})], b: [ok({})] })
 
   await requests.submit(({ admin }) => admin.submit.unsetSetting({ name: 'x', node: 1 }), a)
 
-  equal(asked, ['a/commands/admin/unsetSetting', 'a/commands/admin/unsetSetting'])
+  equal(requested, ['a/commands/admin/unsetSetting', 'a/commands/admin/unsetSetting'])
 })
 
 test.run()

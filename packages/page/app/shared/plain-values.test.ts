@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { untag } from './plain-values.ts'
 
-test('values lose their tags at every depth', () => {
+test('type tags are removed at every depth', () => {
   const lease = { until: { $date: '2027-01-01T00:00:00.000Z' }, tags: { $set: [{ $bigint: '5' }] } }
   equal(
     untag({ leases: { $table: [['a', lease], { $more: 3 }] }, byId: { $map: [[1, { $bytes: 'ff' }]] } }),
@@ -13,7 +13,7 @@ test('values lose their tags at every depth', () => {
   )
 })
 
-test('an object whose own field looks like a tag keeps it', () => {
+test('a field that only looks like a tag is kept', () => {
   equal(untag({ $object: { $table: 5 } }), { $table: 5 })
 })
 

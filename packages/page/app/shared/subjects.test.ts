@@ -1,5 +1,5 @@
-// Takes the problem codes and event kinds from the sources, so that a new one needs a decision about its
-// link.
+// Reads the problem codes and event kinds from the source code, so that adding one forces a decision about
+// its link.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'uvu'
@@ -19,15 +19,17 @@ const sources = [
     .map((path) => readFileSync(new URL(path, folder), 'utf8').replace(/^ *\*.*/gm, ''))
 })
 
-const findAll = (texts: readonly string[], pattern: RegExp): string[] =>
+const findAll = (contents: readonly string[], pattern: RegExp): string[] =>
   [
-    ...new Set(texts.flatMap((text) => [...text.matchAll(pattern)].map((found) => found.slice(1).join('')))),
+    ...new Set(
+      contents.flatMap((text) => [...text.matchAll(pattern)].map((match) => match.slice(1).join(''))),
+    ),
   ].sort()
 
 const toPaths = (subjects: readonly Subject[]): string =>
   subjects.map(({ segments }) => segments.join('/')).join(' ')
 
-test('each problem has a link, unless the page has no place for it', () => {
+test('each problem has a link, unless the page has nothing to link to', () => {
   const reporting = sources.filter((text) => /\bhint[:,]/.test(text))
   const codes = [
     ...findAll(reporting, /(?:code: |describeJob\()\s*'([a-z-]+)'/g),
@@ -37,13 +39,13 @@ test('each problem has a link, unless the page has no place for it', () => {
     ]),
   ]
 
-  const ofNode =
+  const nodeProblemCodes =
     /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|silent|slow-.*|tls-failed|wrong-clock)$/
   const unlinked = codes.filter((code) => {
     const kind = /^(job|setting)s?-/.exec(code)?.[1]
     const problem = {
       code,
-      node: ofNode.test(code) ? 1 : null,
+      node: nodeProblemCodes.test(code) ? 1 : null,
       ...(kind && { subject: { kind: `${kind}s`, name: 'a' } }),
     }
 

@@ -26,7 +26,7 @@ await folder.runGroup('', {}, async (replicas) => {
 })
 await folder.runGroup('-small', { limits: smallLog }, (replicas) => note(replicas, 'a', 6))
 
-async function whole(stored: Stored): Promise<unknown> {
+async function toComparable(stored: Stored): Promise<unknown> {
   const chunks: Uint8Array[] = []
   for await (const chunk of stored.snapshot?.chunks ?? []) chunks.push(chunk)
 
@@ -44,7 +44,7 @@ for (const suffix of ['', '-small']) {
 
     const backup = await openBackup(summary.file)
 
-    equal(await whole(backup.stored), await whole(source.stored))
+    equal(await toComparable(backup.stored), await toComparable(source.stored))
     is(source.stored.snapshot === null, suffix === '')
     is(backup.digest, summary.digest)
     equal([backup.diskBytes, summary.bytes], [readFileSync(summary.file).length, backup.diskBytes])
@@ -53,9 +53,8 @@ for (const suffix of ['', '-small']) {
   })
 }
 
-test('a backup ends with the SHA-256 of the bytes before', () => {
+test('a backup ends with the SHA-256 of all preceding bytes', () => {
   const bytes = readFileSync(file('whole'))
-
   const digest = createHash('sha256').update(bytes.subarray(0, -digestBytes)).digest()
 
   ok(digest.equals(bytes.subarray(-digestBytes)))
@@ -63,7 +62,6 @@ test('a backup ends with the SHA-256 of the bytes before', () => {
 
 test('a backup of a running replica contains everything that was confirmed', async () => {
   const { stored, close } = await openBackup(file('online'))
-
   const { state } = await stateAtEnd(ledger, stored)
 
   equal((state as { words: unknown }).words, ['a0', 'a1', 'a2', 'a3', 'a4', 'a5'])
@@ -75,17 +73,17 @@ test('a backup of a running replica contains everything that was confirmed', asy
 test('commands continue while a backup is written', async () => {
   await folder.runGroup('-busy', { limits: { chunkBytesMax: 1024 } }, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
-
     await Promise.all(Array.from({ length: 500 }, (_, i) => replica.submit.note(`before ${i}`)))
-    const backup = backUp(replica, file('busy'))
-    let during = 0
-    let isOver = false
-    void backup.then(() => {
-      isOver = true
-    })
-    while (!isOver) await replica.submit.note(`during ${during++}`)
 
-    ok(during > 2, `${during} commands`)
+    const backup = backUp(replica, file('busy'))
+    let commandCount = 0
+    let isFinished = false
+    void backup.then(() => {
+      isFinished = true
+    })
+    while (!isFinished) await replica.submit.note(`during ${commandCount++}`)
+
+    ok(commandCount > 2, `${commandCount} commands`)
   })
 
   const { stored, close } = await openBackup(file('busy'))
@@ -104,7 +102,7 @@ test('commands that are applied while a backup is being written are not in it', 
   await folder.runGroup('-later', {}, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
 
-    const late: Pick<Replica['admin'], 'capture'> = {
+    const delayedAdmin: Pick<Replica['admin'], 'capture'> = {
       async capture(call) {
         const stored = await replica.admin.capture(call)
         appliedAtRead = replica.status.applied
@@ -113,7 +111,7 @@ test('commands that are applied while a backup is being written are not in it', 
       },
     }
 
-    is((await backUp({ admin: late } as Replica, file('later'))).index, appliedAtRead)
+    is((await backUp({ admin: delayedAdmin } as Replica, file('later'))).index, appliedAtRead)
     ok(replica.status.applied > appliedAtRead)
   })
 })
@@ -143,64 +141,73 @@ test('a backup can end at an earlier index', async () => {
   await Promise.all([close(), cut.close()])
 })
 
-async function refused(bytes: Uint8Array, code: QuorateErrorCode, words: RegExp): Promise<void> {
+async function assertRejected(bytes: Uint8Array, code: QuorateErrorCode, message: RegExp): Promise<void> {
   writeFileSync(file('damaged'), bytes)
   const error = await openBackup(file('damaged')).catch((thrown: unknown) => thrown)
 
-  instance(error, QuorateError, 'openBackup must refuse this file.')
+  instance(error, QuorateError, 'openBackup must reject this file.')
   is((error as QuorateError).code, code, (error as QuorateError).message)
-  match((error as QuorateError).message, words)
+  match((error as QuorateError).message, message)
 }
 
 test('any changed bit is detected', async () => {
-  const good = readFileSync(file('whole-small'))
-  for (let at = 0; at < good.length; at++) {
-    const bytes = Buffer.from(good)
-
-    bytes[at] = (bytes[at] as number) ^ (1 << (at % 8))
+  const intact = readFileSync(file('whole-small'))
+  for (let offset = 0; offset < intact.length; offset++) {
+    const bytes = Buffer.from(intact)
+    bytes[offset] = (bytes[offset] as number) ^ (1 << (offset % 8))
     writeFileSync(file('damaged'), bytes)
+
     const error = await openBackup(file('damaged')).catch((thrown: unknown) => thrown)
 
-    instance(error, QuorateError, `The changed byte at ${at} was not detected.`)
+    instance(error, QuorateError, `The changed byte at ${offset} was not detected.`)
     match((error as QuorateError).code, /^(Malformed|VersionTooNew)$/)
   }
 })
 
-test('a truncated backup is refused, wherever it ends', async () => {
-  const good = readFileSync(file('whole-small'))
-  await refused(good.subarray(0, 0), 'Malformed', /it is empty/)
-  for (let length = 1; length < good.length; length++) {
-    await refused(good.subarray(0, length), 'Malformed', /ends too early, like a copy that was interrupted/)
+test('a backup that is truncated at any length is rejected', async () => {
+  const intact = readFileSync(file('whole-small'))
+  await assertRejected(intact.subarray(0, 0), 'Malformed', /it is empty/)
+  for (let length = 1; length < intact.length; length++) {
+    await assertRejected(
+      intact.subarray(0, length),
+      'Malformed',
+      /ends too early, like a copy that was interrupted/,
+    )
   }
 })
 
-test('bytes after the end are detected', async () => {
-  const good = readFileSync(file('whole'))
-  await refused(Buffer.concat([good, Buffer.of(0)]), 'Malformed', /: other data follows its end/)
+test('trailing bytes are detected', async () => {
+  const intact = readFileSync(file('whole'))
+  await assertRejected(Buffer.concat([intact, Buffer.of(0)]), 'Malformed', /: other data follows its end/)
 })
 
-test('other files, and backups with a newer format, are refused', async () => {
-  await refused(Buffer.from('{"name":"something else"}'), 'Malformed', /is not a backup of a replica/)
+test('other files, and backups with a newer format, are rejected', async () => {
+  await assertRejected(Buffer.from('{"name":"something else"}'), 'Malformed', /is not a backup of a replica/)
+
   const newer = readFileSync(file('whole'))
   newer[19] = 2
-  await refused(newer, 'VersionTooNew', /has format 2, and this build reads formats up to 1\. Use a newer/)
-  const none = await openBackup(file('none')).catch((thrown: Error) => thrown)
+  await assertRejected(
+    newer,
+    'VersionTooNew',
+    /has format 2, and this build reads formats up to 1\. Use a newer/,
+  )
 
-  match(String(none), /cannot be read: ENOENT/)
+  const missingFileError = await openBackup(file('none')).catch((thrown: Error) => thrown)
+  match(String(missingFileError), /cannot be read: ENOENT/)
 })
 
 test('if the disk fails while a backup is read, the error names the file', async () => {
   const { open } = fsPromises
 
-  fsPromises.open = async (...all) => {
-    const handle = await open(...all)
+  fsPromises.open = async (...args) => {
+    const handle = await open(...args)
     handle.read = async () => {
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' })
     }
     return handle
   }
-
   syncBuiltinESMExports()
+
   const error = await openBackup(file('whole')).catch((thrown: unknown) => thrown)
   fsPromises.open = open
   syncBuiltinESMExports()
@@ -210,7 +217,7 @@ test('if the disk fails while a backup is read, the error names the file', async
 })
 
 /** Corrects the digest at the end of a changed backup. */
-function resealed(bytes: Buffer): Buffer {
+function reseal(bytes: Buffer): Buffer {
   createHash('sha256')
     .update(bytes.subarray(0, -digestBytes))
     .digest()
@@ -222,7 +229,7 @@ test('entries that do not match their chain are detected, even if the digest is 
   const bytes = readFileSync(file('whole'))
   // Changes the word a3 in an entry to b3. The word follows two bytes for its type and length.
   bytes.write('b3', bytes.indexOf(Buffer.from('\x86\x02a3', 'latin1')) + 2)
-  await refused(resealed(bytes), 'Malformed', /its entries up to index \d+ do not match its header/)
+  await assertRejected(reseal(bytes), 'Malformed', /its entries up to index \d+ do not match its header/)
 })
 
 test('an existing file is not overwritten', async () => {
@@ -237,32 +244,31 @@ test('an existing file is not overwritten', async () => {
   await close()
 })
 
-test('if two backups are written to one name at once, one fails and the other is complete', async () => {
+test('if two backups are written to the same file concurrently, one fails and the other is complete', async () => {
   const { stored, close } = await openBackup(file('whole'))
 
-  const both = await Promise.allSettled(
+  const outcomes = await Promise.allSettled(
     [1, 2].map(() => writeBackup(file('contested'), encodeBackup(stored))),
   )
 
-  equal(both.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
-  match(String(both.find((each) => each.status === 'rejected')?.reason), /contested.backup exists/)
+  equal(outcomes.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+  match(String(outcomes.find((outcome) => outcome.status === 'rejected')?.reason), /contested.backup exists/)
   ok(readFileSync(file('contested')).equals(readFileSync(file('whole'))))
 
   await close()
 })
 
-test('a backup that fails or is cancelled leaves nothing', async () => {
+test('a backup that fails or is cancelled leaves nothing behind', async () => {
   const path = folder.file('empty')
-
   mkdirSync(path)
   const { stored, close } = await openBackup(file('whole-small'))
 
-  const broken = { ...(stored.snapshot as NonNullable<Stored['snapshot']>), chunks: failing() }
+  const broken = { ...(stored.snapshot as NonNullable<Stored['snapshot']>), chunks: failingChunks() }
   const reasons = [
     writeBackup(`${path}/a`, encodeBackup({ ...stored, snapshot: broken })),
     writeBackup(`${path}/b`, encodeBackup(stored), { signal: AbortSignal.abort(new Error('ended')) }),
     writeBackup(`${path}/no/c`, encodeBackup(stored)),
-  ].map((each) => each.catch(String))
+  ].map((writing) => writing.catch(String))
 
   equal((await Promise.all(reasons)).slice(0, 2), ['Error: broken', 'Error: ended'])
   match(String(await reasons[2]), /c could not be written: ENOENT.*No file was left/)
@@ -273,13 +279,13 @@ test('a backup that fails or is cancelled leaves nothing', async () => {
 
 test('bytes that are not a complete backup leave no file', async () => {
   const path = folder.file('incomplete')
-
   mkdirSync(path)
   const bytes = readFileSync(file('whole-small'))
   const changed = Buffer.from(bytes).fill(0, 100, 110)
   const cut = [0, 10, bytes.length >> 1, -digestBytes, -1].map((end) => bytes.subarray(0, end))
-  for (const each of [...cut, changed, Buffer.from('<html>')]) {
-    const error = await writeBackup(`${path}/a`, Readable.from([each])).catch((thrown) => thrown)
+
+  for (const invalid of [...cut, changed, Buffer.from('<html>')]) {
+    const error = await writeBackup(`${path}/a`, Readable.from([invalid])).catch((thrown) => thrown)
     is(error.code, 'Malformed')
   }
 
@@ -290,11 +296,12 @@ test('a backup fails, but keeps the finished file, if its folder cannot be synce
   const { stored, close } = await openBackup(file('whole'))
   const { open } = fsPromises
 
-  fsPromises.open = async (path, ...all) => {
+  fsPromises.open = async (path, ...args) => {
     if (path === folder.path) throw new Error('EACCES')
-    return open(path, ...all)
+    return open(path, ...args)
   }
   syncBuiltinESMExports()
+
   const error = await writeBackup(file('unsynced'), encodeBackup(stored)).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
@@ -314,8 +321,8 @@ test('a backup keeps the finished file if the first attempt to remove its tempor
     syncBuiltinESMExports()
     throw new Error('EIO')
   }
-
   syncBuiltinESMExports()
+
   const error = await writeBackup(file('unremoved'), encodeBackup(stored)).catch(String)
 
   match(String(error), /unremoved.backup is complete, but .*: EIO/)
@@ -324,7 +331,7 @@ test('a backup keeps the finished file if the first attempt to remove its tempor
   await close()
 })
 
-async function* failing(): AsyncGenerator<Uint8Array> {
+async function* failingChunks(): AsyncGenerator<Uint8Array> {
   yield Uint8Array.of(1)
   throw new Error('broken')
 }

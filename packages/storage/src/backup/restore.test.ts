@@ -1,4 +1,4 @@
-// Groups that begin with a backup. Each group has all commands of the backup exactly once (R5.35).
+// Tests groups that start from a backup. Each must contain every command in the backup exactly once (R5.35).
 
 import fs, { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import fsPromises from 'node:fs/promises'
@@ -33,10 +33,8 @@ await folder.runGroup('', {}, async (replicas) => {
 })
 await folder.runGroup('-small', { limits: smallLog }, (replicas) => note(replicas, 'a', 20))
 
-/**
- * Reads node 1's storage of the group `suffix`, and restores it as a new storage for the group `newSuffix`.
- */
-async function restored(
+/** Restores node 1's data directory of the group `suffix` into a new directory for the group `newSuffix`. */
+async function restoreGroup(
   suffix: string,
   newSuffix: string,
   options: NewGroupOptions = {},
@@ -47,35 +45,40 @@ async function restored(
   return restore(await change(source.stored), path, options).finally(() => source.close())
 }
 
-const applied = (state: unknown): readonly string[] => (state as { readonly words: readonly string[] }).words
+const appliedWords = (state: unknown): readonly string[] =>
+  (state as { readonly words: readonly string[] }).words
 
 /** Runs a restored group, restarts it, and checks that every command has been applied exactly once. */
-async function continues(suffix: string, options: GroupOptions, all: readonly string[]): Promise<void> {
+async function assertContinues(
+  suffix: string,
+  options: GroupOptions,
+  restoredWords: readonly string[],
+): Promise<void> {
   const { voters = [1, 2, 3] } = options
 
   await folder.runGroup(suffix, options, async (replicas) => {
     const [first] = replicas as [(typeof replicas)[0]]
-
-    equal(await first.read(applied), all)
+    equal(await first.read(appliedWords), restoredWords)
 
     await note(replicas, 'b', 5)
-    for (const replica of replicas) equal(await replica.read(applied), [...all, ...words('b', 5)])
+    for (const replica of replicas)
+      equal(await replica.read(appliedWords), [...restoredWords, ...words('b', 5)])
   })
 
   await folder.runGroup(suffix, options, async (replicas) => {
     if (voters.length > 2 && options.policy !== 'votequorum') await replicas.pop()?.close()
     await note(replicas, 'c', 5)
 
-    const expected = [...all, ...words('b', 5), ...words('c', 5)]
+    const expected = [...restoredWords, ...words('b', 5), ...words('c', 5)]
     for (const replica of replicas) {
-      equal((await replica.read(applied)).filter(isOfCommand), expected.filter(isOfCommand))
+      equal((await replica.read(appliedWords)).filter(isFromCommand), expected.filter(isFromCommand))
     }
   })
 }
 
-const isOfCommand = (word: string): boolean => word !== 'from a timer'
+const isFromCommand = (word: string): boolean => word !== 'from a timer'
 
-const all = words('a', 20)
+const backedUpWords = words('a', 20)
 const cases: readonly (readonly [string, string, readonly number[], QuorumPolicy])[] = [
   ['snapshot and log', '-small', [1, 2, 3], 'majority'],
   ['one voter only', '-small', [1], 'majority'],
@@ -83,14 +86,14 @@ const cases: readonly (readonly [string, string, readonly number[], QuorumPolicy
   ['policy votequorum', '-small', [1, 2, 3], 'votequorum'],
 ]
 for (const [name, suffix, voters, policy] of cases) {
-  test(`a group restored with ${name} has all commands once and continues`, async () => {
+  test(`a group restored with ${name} has each command exactly once, and accepts more`, async () => {
     const newSuffix = `-${name.replaceAll(' ', '-')}`
-    await restored(suffix, newSuffix, { voters, policy, nodeid: voters[0] as number })
-    await continues(newSuffix, { voters, policy }, all)
+    await restoreGroup(suffix, newSuffix, { voters, policy, nodeid: voters[0] as number })
+    await assertContinues(newSuffix, { voters, policy }, backedUpWords)
   })
 }
 
-test('the sessions of the old group have ended', async () => {
+test("the old group's sessions are closed", async () => {
   const before = await openStored(folder.storage(1, '-small'))
   const after = await openStored(folder.storage(1, '-snapshot-and-log'))
   const replicated = new ReplicatedState(ledger)
@@ -98,9 +101,10 @@ test('the sessions of the old group have ended', async () => {
 
   for await (const chunk of after.stored.snapshot?.chunks ?? []) decoder.add(chunk)
   replicated.restoreFrom(decoder)
+
   const haveSessions = ({ stored }: OpenStored): boolean[] =>
     stored.record.epoch.participants.map(({ incarnation }) => replicated.session(incarnation) > 0)
-  // The snapshot still has the sessions of the old group. The entries of the new group end them.
+  // The snapshot still has the old group's sessions, which the new group's entries close.
   equal(haveSessions(before), [true, true, true])
 
   const { start, entries } = after.stored
@@ -115,19 +119,19 @@ test('the sessions of the old group have ended', async () => {
 })
 
 test('a log without a snapshot is restored with its timers', async () => {
-  await restored('', '-log')
+  await restoreGroup('', '-log')
   await folder.runGroup('-log', {}, async ([first, second]) => {
-    equal((await second?.read(applied))?.filter(isOfCommand), all)
+    equal((await second?.read(appliedWords))?.filter(isFromCommand), backedUpWords)
     await waitUntil(() => first?.state.words.includes('from a timer'))
   })
 })
 
 test('a snapshot without a log can be restored', async () => {
-  await restored('-small', '-alone', {}, ({ snapshot, ...stored }) => {
+  await restoreGroup('-small', '-alone', {}, ({ snapshot, ...stored }) => {
     const { index } = snapshot as NonNullable<typeof snapshot>
     const { entries, start } = upTo({ ...stored, snapshot }, index)
-    const at = { index, chain: entries.at(-1)?.chain ?? start.chain }
-    return { ...stored, snapshot, start: at, entries: [] }
+    const position = { index, chain: entries.at(-1)?.chain ?? start.chain }
+    return { ...stored, snapshot, start: position, entries: [] }
   })
 
   const before = await openStored(folder.storage(1, '-alone'))
@@ -136,107 +140,109 @@ test('a snapshot without a log can be restored', async () => {
 
   equal(before.stored.entries, [])
 
-  await continues('-alone', {}, applied(state))
+  await assertContinues('-alone', {}, appliedWords(state))
 })
 
 test('a group can be restored to an earlier index', async () => {
-  await restored('', '-cut', {}, (stored) => upTo(stored, 10))
+  await restoreGroup('', '-cut', {}, (stored) => upTo(stored, 10))
+
   const source = await openStored(folder.storage(1, '-cut'))
-  const expected = applied((await stateAtEnd(ledger, source.stored)).state).filter(isOfCommand)
+  const expected = appliedWords((await stateAtEnd(ledger, source.stored)).state).filter(isFromCommand)
   await source.close()
 
-  equal(expected, all.slice(0, expected.length))
+  equal(expected, backedUpWords.slice(0, expected.length))
   ok(expected.length < 10 && expected.length > 5)
 
   await folder.runGroup('-cut', {}, async ([first]) => {
-    equal((await first?.read(applied))?.filter(isOfCommand), expected)
+    equal((await first?.read(appliedWords))?.filter(isFromCommand), expected)
   })
 })
 
 test('the new group waits for all voters, and reports which ones are missing', async () => {
-  await restored('-small', '-waits')
+  await restoreGroup('-small', '-waits')
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const early = await Promise.all([2, 1].map((nodeid) => folder.open(nodeid, network, '-waits', {})))
   const coordinator = early[1] as (typeof early)[0]
+
   await waitUntil(() => {
     const { obstacle, members } = coordinator.status
     return members.length === 2 && obstacle?.reason === 'no-quorum' && `${obstacle.missing}` === '3'
   })
-  for (const each of early) ok(!each.status.primary)
+  for (const replica of early) ok(!replica.status.primary)
 
   folder.warnings.length = 0
   const last = await folder.open(3, network, '-waits', {})
   await last.ready()
-  equal(await last.read(applied), all)
+  equal(await last.read(appliedWords), backedUpWords)
   ok(folder.warnings.some((warning) => JSON.stringify(warning).includes('intact-minority')))
 
-  await Promise.all([...early, last].map((each) => each.close()))
+  await Promise.all([...early, last].map((replica) => replica.close()))
 })
 
 test('a replica of the old group that meets the new group stops, and changes nothing', async () => {
-  const { record } = await restored('-small', '-new')
+  const { record } = await restoreGroup('-small', '-new')
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
   const open = (nodeid: number, suffix: string) => folder.open(nodeid, network, suffix, { limits: smallLog })
   const replicas = await Promise.all([1, 2, 3].map((nodeid) => open(nodeid, '-new')))
+  await Promise.all(replicas.map((replica) => replica.ready()))
 
-  await Promise.all(replicas.map((each) => each.ready()))
-  const away = replicas.pop()
-  await away?.close()
-  const stranger = await open(3, '-small')
-  await waitUntil(() => stranger.status.ended !== null)
-  match(stranger.status.ended?.message ?? '', 'another group of the same name')
+  const replaced = replicas.pop()
+  await replaced?.close()
+  const oldReplica = await open(3, '-small')
+  await waitUntil(() => oldReplica.status.ended !== null)
+  match(oldReplica.status.ended?.message ?? '', 'another group of the same name')
 
   await note(replicas, 'b', 3)
-  equal(await replicas[0]?.read(applied), [...all, ...words('b', 3)])
+  equal(await replicas[0]?.read(appliedWords), [...backedUpWords, ...words('b', 3)])
 
-  await Promise.all([stranger, ...replicas].map((each) => each.close()))
+  await Promise.all([oldReplica, ...replicas].map((replica) => replica.close()))
   const source = await openStored(folder.storage(3, '-small'))
   ok(source.stored.record.group?.random !== record.group?.random)
 
   await source.close()
 })
 
-test('two storages restored from the same backup do not form a group', async () => {
-  await restored('-small', '-twice')
-  await restored('-small', '-twice', { nodeid: 2 })
+test('two data directories restored separately from one backup do not form a group', async () => {
+  await restoreGroup('-small', '-twice')
+  await restoreGroup('-small', '-twice', { nodeid: 2 })
+
   const network = new MemoryNetwork({ nodes: [1, 2, 3] })
-  const open = [1, 2, 3].map((nodeid) => folder.open(nodeid, network, '-twice', {}))
-  const replicas = await Promise.all(open)
+  const opening = [1, 2, 3].map((nodeid) => folder.open(nodeid, network, '-twice', {}))
+  const replicas = await Promise.all(opening)
   const outcomes = await Promise.all(
-    replicas.map((each) => each.ready({ deadlineMs: 1500 }).then(String, String)),
+    replicas.map((replica) => replica.ready({ deadlineMs: 1500 }).then(String, String)),
   )
 
   for (const outcome of outcomes) match(outcome, /DeadlineExceeded|deadline/)
 
-  await Promise.all(replicas.map((each) => each.close()))
+  await Promise.all(replicas.map((replica) => replica.close()))
 })
 
-async function rejection(path: string, options: NewGroupOptions = {}): Promise<string> {
+async function tryRestore(path: string, options: NewGroupOptions = {}): Promise<string> {
   const source = await openStored(folder.storage(1, '-small'))
   const outcome = restore(source.stored, path, options).then(() => 'restored', String)
   return outcome.finally(() => source.close())
 }
 
-test('restore overwrites nothing, and leaves nothing if it fails', async () => {
-  match(await rejection(folder.storage(2)), /node-2 is not empty\. Choose another directory/)
+test('restore overwrites nothing, and leaves nothing behind if it fails', async () => {
+  match(await tryRestore(folder.storage(2)), /node-2 is not empty\. Choose another directory/)
 
   const path = folder.file('dir')
   mkdirSync(path)
-  match(await rejection(path, { nodeid: 4 }), /not among the voters/)
+  match(await tryRestore(path, { nodeid: 4 }), /not among the voters/)
   equal(readdirSync(path), [])
 
-  const below = folder.file('file')
-  writeFileSync(below, '')
-  match(await rejection(below), /file is not a directory\. Choose another directory/)
-  match(await rejection(`${below}/x`), /cannot be created/)
+  const plainFile = folder.file('file')
+  writeFileSync(plainFile, '')
+  match(await tryRestore(plainFile), /file is not a directory\. Choose another directory/)
+  match(await tryRestore(`${plainFile}/x`), /cannot be created/)
 
-  for (const at of [path, folder.file('none')]) {
+  for (const target of [path, folder.file('none')]) {
     const source = await openStored(folder.storage(1, '-small'))
     const { snapshot } = source.stored
+    const broken = { ...source.stored, snapshot: snapshot && { ...snapshot, chunks: failingChunks() } }
 
-    const broken = { ...source.stored, snapshot: snapshot && { ...snapshot, chunks: failing() } }
-
-    is(await restore(broken, at, {}).catch(String), 'Error: broken')
+    is(await restore(broken, target, {}).catch(String), 'Error: broken')
 
     await source.close()
   }
@@ -245,13 +251,13 @@ test('restore overwrites nothing, and leaves nothing if it fails', async () => {
   ok(!existsSync(folder.file('none')))
 })
 
-/** Restores, and calls `act` while the first chunk is written. */
-async function meanwhile(path: string, act: () => unknown): Promise<string> {
+/** Restores, and calls `action` while the first chunk is written. */
+async function restoreWhile(path: string, action: () => unknown): Promise<string> {
   const source = await openStored(folder.storage(1, '-small'))
   const { snapshot } = source.stored
 
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    await act()
+    await action()
     yield* snapshot?.chunks ?? []
   }
 
@@ -262,14 +268,13 @@ async function meanwhile(path: string, act: () => unknown): Promise<string> {
 
 test('a replica cannot open a directory whose restore is not finished', async () => {
   const path = folder.file('begun')
-  const open = (): Promise<unknown> => openStorage({ path }).then((each) => each.close())
+  const open = (): Promise<unknown> => openStorage({ path }).then((storage) => storage.close())
   let outcome = ''
-
   const tryToOpen = async (): Promise<void> => {
     outcome = await open().then(() => 'opened', String)
   }
 
-  is(await meanwhile(path, tryToOpen), 'restored')
+  is(await restoreWhile(path, tryToOpen), 'restored')
   match(outcome, /unfinished-restore-\S+', which is not part of a data directory/)
   equal(readdirSync(path).sort(), ['lock', 'storage'])
 
@@ -280,19 +285,18 @@ test('files that another process creates in the directory during a restore are k
   for (const name of ['lock', 'storage']) {
     const path = folder.file(`taken-${name}`)
     const other = join(path, name, 'file')
-
     const createFile = () => {
       mkdirSync(join(path, name))
       writeFileSync(other, 'of another process')
     }
 
-    match(await meanwhile(path, createFile), /is not empty\. Choose another directory/)
+    match(await restoreWhile(path, createFile), /is not empty\. Choose another directory/)
     is(readFileSync(other, 'utf8'), 'of another process')
-    ok(!readdirSync(path).some((each) => each.startsWith('unfinished')))
+    ok(!readdirSync(path).some((entry) => entry.startsWith('unfinished')))
   }
 })
 
-test('a directory in use is also refused on XFS, where the rename fails with EEXIST', async () => {
+test('a directory in use is also rejected on XFS, where the rename fails with EEXIST', async () => {
   const { renameSync } = fs
   const renameOnXfs = (): never => {
     throw Object.assign(new Error('file already exists'), { code: 'EEXIST' })
@@ -304,19 +308,19 @@ test('a directory in use is also refused on XFS, where the rename fails with EEX
 
   // Replace the rename only when the first chunk is written. Before that, `restore` must rename another
   // folder.
-  const outcome = await meanwhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
+  const outcome = await restoreWhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
   replaceRename(renameSync)
 
   match(outcome, /is not empty\. Choose another directory/)
 })
 
-test('a restore can be cancelled while it writes the log, and leaves nothing', async () => {
+test('a restore can be cancelled while it writes the log, and leaves nothing behind', async () => {
   const path = folder.file('ended')
   const source = await openStored(folder.storage(1))
-  const ending = new AbortController()
-  const restoring = restore(source.stored, path, {}, { signal: ending.signal }).catch(String)
+  const controller = new AbortController()
+  const restoring = restore(source.stored, path, {}, { signal: controller.signal }).catch(String)
 
-  ending.abort('ended')
+  controller.abort('ended')
 
   is(await restoring, 'ended')
   ok(!existsSync(path))
@@ -324,16 +328,17 @@ test('a restore can be cancelled while it writes the log, and leaves nothing', a
   await source.close()
 })
 
-test('a restore leaves nothing if the directory cannot be synced', async () => {
+test('a restore leaves nothing behind if the directory cannot be synced', async () => {
   const path = folder.file('unsynced')
   const source = await openStored(folder.storage(1))
   const { open } = fsPromises
 
-  fsPromises.open = async (file, ...all) => {
+  fsPromises.open = async (file, ...args) => {
     if (file === path && `${readdirSync(path).sort()}` === 'lock,storage') throw new Error('EMFILE')
-    return open(file, ...all)
+    return open(file, ...args)
   }
   syncBuiltinESMExports()
+
   const error = await restore(source.stored, path, {}).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
@@ -344,7 +349,7 @@ test('a restore leaves nothing if the directory cannot be synced', async () => {
   await source.close()
 })
 
-test('a restore leaves nothing if only a part of the storage can be moved into place', async () => {
+test('a restore leaves nothing behind if only some of its files can be moved into place', async () => {
   const path = folder.file('half-moved')
   const source = await openStored(folder.storage(1))
   const { renameSync } = fs
@@ -354,6 +359,7 @@ test('a restore leaves nothing if only a part of the storage can be moved into p
     renameSync(from, to)
   }
   syncBuiltinESMExports()
+
   const error = await restore(source.stored, path, {}).catch(String)
   fs.renameSync = renameSync
   syncBuiltinESMExports()
@@ -364,19 +370,19 @@ test('a restore leaves nothing if only a part of the storage can be moved into p
   await source.close()
 })
 
-test('if two restores write to one directory at once, one succeeds and the other changes nothing', async () => {
+test('if two restores write to one directory concurrently, one succeeds and the other changes nothing', async () => {
   const path = folder.file('twice')
   const source = await openStored(folder.storage(1))
 
-  const responses = await Promise.allSettled([1, 2].map(() => restore(source.stored, path, {})))
+  const outcomes = await Promise.allSettled([1, 2].map(() => restore(source.stored, path, {})))
 
-  equal(responses.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+  equal(outcomes.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
 
   await source.close()
   await (await openStored(path)).close()
 })
 
-async function* failing(): AsyncGenerator<Uint8Array> {
+async function* failingChunks(): AsyncGenerator<Uint8Array> {
   yield Uint8Array.of(1)
   throw new Error('broken')
 }

@@ -1,4 +1,4 @@
-// Tests our end of a WebSocket against the server of the package ws, which rejects frames that break
+// Tests our WebSocket client against the server from the `ws` package, which rejects frames that violate
 // RFC 6455.
 
 import { EventEmitter, on, once } from 'node:events'
@@ -41,73 +41,73 @@ async function connect() {
   const [peer, { socket }] = (await accepted) as [WebSocket, IncomingMessage]
 
   peer.send('hello')
-
   is(await opened.next(), 'hello')
 
   return { ...opened, peer, socket }
 }
 
-test('messages of all three forms of length arrive in both directions', async () => {
-  using ends = await connect()
-
-  ends.peer.on('message', (bytes, binary) => ends.peer.send(bytes, { binary }))
+test('messages with all three length encodings arrive in both directions', async () => {
+  using connection = await connect()
+  connection.peer.on('message', (bytes, binary) => connection.peer.send(bytes, { binary }))
   const messages = [0, 1, 125, 126, 127, 65_535, 65_536, 3_000_001].map(
     (bytes) => 'ä'.repeat(bytes / 2) + 'x'.repeat(bytes % 2),
   )
-  for (const message of messages) ends.client.send(message)
 
-  for (const message of messages) is((await ends.next()) === message, true, `${message.length} characters`)
+  for (const message of messages) connection.client.send(message)
+
+  for (const message of messages)
+    is((await connection.next()) === message, true, `${message.length} characters`)
 })
 
 test('fragments may split a character, and have control frames between them', async () => {
-  using ends = await connect()
+  using connection = await connect()
   const bytes = Buffer.from('aä')
 
-  ends.peer.send(bytes.subarray(0, 2), { binary: false, fin: false })
-  ends.peer.ping('are you there')
-  ends.peer.pong('nobody asked')
-  ends.peer.send('', { fin: false })
-  ends.peer.send(bytes.subarray(2))
+  connection.peer.send(bytes.subarray(0, 2), { binary: false, fin: false })
+  connection.peer.ping('are you there')
+  connection.peer.pong('nobody asked')
+  connection.peer.send('', { fin: false })
+  connection.peer.send(bytes.subarray(2))
 
-  is(`${(await once(ends.peer, 'pong'))[0]}`, 'are you there')
-  is(await ends.next(), 'aä')
+  is(`${(await once(connection.peer, 'pong'))[0]}`, 'are you there')
+  is(await connection.next(), 'aä')
 })
 
 test('a frame may arrive byte by byte', async () => {
-  using ends = await connect()
-  const heads = { 1: [1], 256: [126, 1, 0], 65536: [127, 0, 0, 0, 0, 0, 1, 0, 0] }
+  using connection = await connect()
+  const lengthEncodings = { 1: [1], 256: [126, 1, 0], 65536: [127, 0, 0, 0, 0, 0, 1, 0, 0] }
 
-  for (const [length, head] of Object.entries(heads)) {
-    for (const byte of [0x89, 2, 0x61, 0x62, 0x81, ...head, 0x78]) {
-      ends.socket.write(Uint8Array.of(byte))
+  for (const [length, encoding] of Object.entries(lengthEncodings)) {
+    for (const byte of [0x89, 2, 0x61, 0x62, 0x81, ...encoding, 0x78]) {
+      connection.socket.write(Uint8Array.of(byte))
       await nextTurn().then(nextTurn)
     }
-    ends.socket.write('x'.repeat(Number(length) - 1))
-    is(await ends.next(), 'x'.repeat(Number(length)))
+    connection.socket.write('x'.repeat(Number(length) - 1))
+    is(await connection.next(), 'x'.repeat(Number(length)))
   }
 })
 
 test('the last message arrives before a close frame, whose reason is reported', async () => {
-  using ends = await connect()
+  using connection = await connect()
 
-  ends.peer.send('last')
-  ends.peer.close(1001, 'the node stops')
+  connection.peer.send('last')
+  connection.peer.close(1001, 'the node stops')
 
-  is(await ends.next(), 'last')
-  match(await ends.closed, 'the node stops')
-  is((await once(ends.peer, 'close'))[0], 1001)
+  is(await connection.next(), 'last')
+  match(await connection.closed, 'the node stops')
+  is((await once(connection.peer, 'close'))[0], 1001)
 })
 
-test('the client announces that it closes', async () => {
-  using ends = await connect()
+test('the client sends a close frame when it closes', async () => {
+  using connection = await connect()
 
-  ends.client.close()
+  connection.client.close()
 
-  is((await once(ends.peer, 'close'))[0], 1000)
+  is((await once(connection.peer, 'close'))[0], 1000)
 })
 
 /** Frames in hexadecimal, and the code with which the client must close. */
-const lastFrames: Record<string, readonly [frames: string, code: number]> = {
+const closingFrames: Record<string, readonly [frames: string, code: number]> = {
   'a close frame': ['88 02 03e8', 1000],
   'an empty close frame': ['88 00', 1000],
   ...Object.fromEntries(
@@ -115,7 +115,7 @@ const lastFrames: Record<string, readonly [frames: string, code: number]> = {
   ),
   ...Object.fromEntries([...'34567bcdef'].map((opcode) => [`the opcode ${opcode}`, [`8${opcode} 00`, 1002]])),
   'a masked frame': ['81 81 00000000 78', 1002],
-  'a lone continuation': ['80 01 78', 1002],
+  'an unexpected continuation frame': ['80 01 78', 1002],
   'a message within another': ['01 00 81 01 78', 1002],
   'a fragmented ping': ['09 00', 1002],
   'a long ping': [`89 7e 007e ${'00'.repeat(126)}`, 1002],
@@ -132,33 +132,34 @@ const lastFrames: Record<string, readonly [frames: string, code: number]> = {
   'a message that is not UTF-8': ['81 01 ff', 1007],
   'a message that ends within a character': ['01 01 c3 80 00', 1007],
   'a close reason that is not UTF-8': ['88 03 03e8 ff', 1007],
-  'the head of a frame of 1 TiB': ['81 7f 0000010000000000', 1009],
-  'a length with the highest bit': ['81 7f 8000000000000001 78', 1009],
-  'fragments that are too long together': ['01 01 78 80 7f 0000000006400000', 1009],
+  'the header of a 1 TiB frame': ['81 7f 0000010000000000', 1009],
+  'a length with the highest bit set': ['81 7f 8000000000000001 78', 1009],
+  'fragments whose total length is too large': ['01 01 78 80 7f 0000000006400000', 1009],
 }
 
-for (const [name, [frames, code]] of Object.entries(lastFrames)) {
+for (const [name, [frames, code]] of Object.entries(closingFrames)) {
   test(`after ${name}, the client closes with ${code}, and delivers nothing`, async () => {
-    using ends = await connect()
-    const peerClosed = once(ends.peer, 'close')
+    using connection = await connect()
+    const peerClosed = once(connection.peer, 'close')
 
-    ends.socket.write(Buffer.from(`${frames} 81 01 78`.replaceAll(' ', ''), 'hex'))
+    connection.socket.write(Buffer.from(`${frames} 81 01 78`.replaceAll(' ', ''), 'hex'))
 
-    is(await Promise.race([ends.next(), ends.closed.then(() => null)]), null)
+    is(await Promise.race([connection.next(), connection.closed.then(() => null)]), null)
     is((await peerClosed)[0], code)
   })
 }
 
 test('a client that cannot send keeps only the last pong', async () => {
-  using ends = await connect()
+  using connection = await connect()
   const pongs: string[] = []
+  connection.peer.on('pong', (data) => pongs.push(`${data}`)).pause()
 
-  ends.peer.on('pong', (data) => pongs.push(`${data}`)).pause()
-  ends.client.send('x'.repeat(16 * 2 ** 20))
-  for (const data of ['1', '2', '3']) ends.peer.ping(data)
-  ends.peer.send('pinged')
-  await ends.next()
-  ends.peer.resume()
+  connection.client.send('x'.repeat(16 * 2 ** 20))
+  for (const data of ['1', '2', '3']) connection.peer.ping(data)
+  connection.peer.send('pinged')
+  await connection.next()
+
+  connection.peer.resume()
   await waitUntil(() => pongs.includes('3'), 'the last pong arrives')
 
   equal(pongs, ['3'])
@@ -171,53 +172,54 @@ for (const header of [
 ]) {
   test(`an upgrade with ${header} is rejected`, async () => {
     const server = createServer()
-
     new WebSocketServer({ server })
       .on('headers', (headers) => headers.push(header))
       .on('connection', (peer) => peer.send('hello'))
-    using ends = await open(server)
+    using connection = await open(server)
 
-    match(await Promise.race([ends.closed, ends.next()]), `${header.split(':')[0]}`)
+    match(await Promise.race([connection.closed, connection.next()]), `${header.split(':')[0]}`)
   })
 }
 
 test('a connection that breaks within a frame is reported', async () => {
-  using ends = await connect()
+  using connection = await connect()
 
-  ends.socket.end(Uint8Array.of(0x81, 5, 0x78))
+  connection.socket.end(Uint8Array.of(0x81, 5, 0x78))
 
-  match(await ends.closed, 'closed')
+  match(await connection.closed, 'closed')
 })
 
 test('an upgrade without the right accept key is rejected', async () => {
   const head =
     'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-accept: old'
 
-  using ends = await open(
+  using connection = await open(
     createServer().on('upgrade', (_, socket) => socket.end(`${head}\r\n\r\n\x81\x01x`, 'latin1')),
   )
 
-  match(await Promise.race([ends.closed, ends.next()]), 'Sec-WebSocket-Accept')
+  match(await Promise.race([connection.closed, connection.next()]), 'Sec-WebSocket-Accept')
 })
 
-// A balancer also responds with 502 if one of its nodes is down. So a single one is no reason for a warning.
+// A load balancer also responds with 502 if one of its nodes is down, so a single 502 causes no warning.
 for (const status of [403, 502]) {
-  test(`if handshakes have the status ${status}, calls use HTTP, and the client warns once`, async () => {
+  test(`if handshakes fail with status ${status}, calls use HTTP and the client warns once`, async () => {
     let handshakes = 0
     const server = createServer(({ headers }, response) => {
       if (headers.upgrade) handshakes += 1
       response.writeHead(headers.upgrade ? status : 200, { 'quorate-node': 1 }).end('{"result":1}')
     })
+
     const warnings: string[] = []
     const nodes = new Nodes([await listen(server)], { warn: (line) => warnings.push(line) })
-    const ask = () => nodes.ask({ method: 'POST', path: '/queries/a', body: '', call: {} })
+    const query = () => nodes.ask({ method: 'POST', path: '/queries/a', body: '', call: {} })
+
     const { now } = performance
     let minutes = 0
-    const askEachMinute = (isDone: () => boolean) =>
+    const queryEveryMinute = (isDone: () => boolean) =>
       waitUntil(
         async () => {
           minutes += 1
-          await ask()
+          await query()
           return isDone()
         },
         '',
@@ -227,12 +229,13 @@ for (const status of [403, 502]) {
     performance.now = () => now.call(performance) + minutes * 61_000
 
     try {
-      for (const response of await Promise.all([ask(), ask(), ask()])) equal(response.body, { result: 1 })
+      for (const response of await Promise.all([query(), query(), query()]))
+        equal(response.body, { result: 1 })
       is(warnings.length, status === 502 ? 0 : 1)
 
-      await askEachMinute(() => warnings.length > 0)
+      await queryEveryMinute(() => warnings.length > 0)
       handshakes = 0
-      await askEachMinute(() => handshakes >= 10)
+      await queryEveryMinute(() => handshakes >= 10)
       is(warnings.length, 1)
       match(`${warnings}`, `status ${status}`)
     } finally {
@@ -243,10 +246,10 @@ for (const status of [403, 502]) {
   })
 }
 
-for (const trouble of ['stalls', 'resets a connection']) {
-  test(`if a node ${trouble} during handshakes, the client blames no proxy`, async () => {
+for (const fault of ['stalls', 'resets a connection']) {
+  test(`if a node ${fault} during handshakes, the client does not blame a proxy`, async () => {
     const resumed = new EventEmitter()
-    let isStalling = trouble === 'stalls'
+    let isStalling = fault === 'stalls'
     const server = createServer(async ({ headers, socket }, response) => {
       if (headers.upgrade) return void (isStalling || socket.destroy())
       if (isStalling) await once(resumed, 'resumed')
@@ -259,7 +262,7 @@ for (const trouble of ['stalls', 'resets a connection']) {
     const send = () => node.send({ method: 'POST', path: '/queries/a', body: '', call: {} }, timeouts)
 
     try {
-      // A client reconnects when a call is slow, and later gives that call up.
+      // A client reconnects when a call is slow, and later abandons that call.
       const abandoned = Array.from({ length: isStalling ? 8 : 0 }, () => {
         const slow = send()
         node.reconnect()

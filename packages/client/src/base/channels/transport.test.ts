@@ -16,11 +16,11 @@ const read = (reply: Reply | NoResponse): Promise<string> => (reply as Reply).re
 for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node:http': withNode })) {
   const testWith = (
     title: string,
-    node: RequestListener,
+    handler: RequestListener,
     check: (transport: Transport) => Promise<void>,
   ): void =>
     test(`${name}: ${title}`, async () => {
-      const server = createServer(node)
+      const server = createServer(handler)
       const transport = openTransport(`${await listen(server)}/below/`, {})
 
       try {
@@ -32,7 +32,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
     })
 
   testWith(
-    'a request arrives as it was given, below the path of the URL',
+    "a request arrives unchanged, under the URL's base path",
     async (request, response) => {
       const { method, url, headers } = request
       response.writeHead(201, { 'content-type': 'application/x+json' })
@@ -53,7 +53,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
   let sendRest = (): void => {}
 
   testWith(
-    'a text keeps its byte order mark, and a character that arrives in two parts',
+    'a body keeps its byte order mark, and a character that is split across chunks',
     (_, response) => {
       response.write(bytes.subarray(0, -1))
       sendRest = () => void (response.writableEnded || response.end(bytes.subarray(-1)))
@@ -78,7 +78,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
   let closed: Promise<unknown>
 
   testWith(
-    'an abort ends the reading of an answer, and closes its connection',
+    'aborting stops reading the response and closes the connection',
     (_, response) => {
       closed = once(response, 'close')
       response.write('[')
@@ -90,13 +90,12 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
       exchange.abort(new Error('enough'))
 
       instance(await reading, Error)
-
       await closed
     },
   )
 
   testWith(
-    'an abort before the answer gives its reason',
+    'aborting before the response arrives reports the abort reason',
     () => {},
     async (transport) => {
       const exchange = transport.send(get)
@@ -109,7 +108,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
   )
 }
 
-test('a browser refuses the URL of a socket file', () => {
+test('the browser transport rejects a Unix socket URL', () => {
   throws(() => withFetch.openTransport('unix:/run/quorate/operator'), /must start with http: or https:/)
 })
 

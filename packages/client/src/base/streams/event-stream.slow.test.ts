@@ -8,7 +8,8 @@ import { Nodes } from '../nodes.ts'
 import type { Request } from '../request.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 
-const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
+const formatEvent = (name: string, data: unknown): string =>
+  `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
 
 const root = (): Request => ({ method: 'GET', path: '/' })
 
@@ -23,9 +24,10 @@ test('an event may contain line separators, which JSON does not escape', async (
   const data = { value: 'a\u2028b\u2029c\r\nd' }
   const server = createStandIn((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' })
-    response.write(eventText('first', data) + eventText('second', {}))
+    response.write(formatEvent('first', data) + formatEvent('second', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
+
   for await (const { event, data: received } of followRoot(nodes, new AbortController().signal)) {
     equal([event, received], ['first', data])
     break
@@ -37,27 +39,27 @@ test('an event may contain line separators, which JSON does not escape', async (
 
 test("if the signal fires after the stream has ended, the client throws the signal's reason", async () => {
   const server = createStandIn((_, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('last', {}))
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).end(formatEvent('last', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
-  const end = new AbortController()
+  const controller = new AbortController()
 
-  const events = followRoot(nodes, end.signal)
+  const events = followRoot(nodes, controller.signal)
   is((await events.next()).value?.event, 'last')
 
-  end.abort('enough')
+  controller.abort('enough')
   is(await events.next().catch((reason) => reason), 'enough')
 
   nodes.close()
   server.close()
 })
 
-test('a client that has had a stream waits for its node, however long it is away', async () => {
+test('a client whose stream was open keeps reconnecting, however long its node is down', async () => {
   let requests = 0
   const server = createStandIn((_, response) => {
     requests += 1
     if (requests === 2 || requests === 3) response.destroy()
-    else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
+    else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(formatEvent(`${requests}`, {}))
   })
 
   const nodes = new Nodes([await listen(server)], {
@@ -72,7 +74,7 @@ test('a client that has had a stream waits for its node, however long it is away
   server.close()
 })
 
-test('a refused stream is opened on another node, but other requests stay with the first node', async () => {
+test('a rejected stream is opened on another node, but other requests stay with the first node', async () => {
   const rejection = { error: { code: 'too-many-streams', message: '' } }
   const full = createStandIn(
     (_, response) => void response.writeHead(429, { 'quorate-node': 1 }).end(JSON.stringify(rejection)),
@@ -80,10 +82,10 @@ test('a refused stream is opened on another node, but other requests stay with t
 
   /** Has no majority, and says so in each stream. */
   const cutOff = createStandIn((_, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('no-quorum', {}))
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).end(formatEvent('no-quorum', {}))
   })
   const free = createStandIn((_, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('current', {}))
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(formatEvent('current', {}))
   })
   const servers = [full, cutOff, free]
   const urls = await Promise.all(servers.map(listen))
@@ -96,11 +98,11 @@ test('a refused stream is opened on another node, but other requests stay with t
   }
 
   nodes.close()
+
   const onlyFull = new Nodes(urls.slice(0, 1), { responseTimeoutMs: 60_000 })
   const error = await followRoot(onlyFull, signal)
     .next()
-    .catch((each) => each)
-
+    .catch((thrown) => thrown)
   is(error.code, 'too-many-streams')
 
   onlyFull.close()
@@ -117,11 +119,11 @@ test('each stream gets a new request, which can name the id of the last event', 
 
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const seen: unknown[] = []
-  let last = '0'
-  const request = (): Request => ({ method: 'POST', path: '/', body: { id: last } })
+  let lastId = '0'
+  const request = (): Request => ({ method: 'POST', path: '/', body: { id: lastId } })
 
   for await (const { event, id, data } of follow(nodes, request)) {
-    last = id ?? last
+    lastId = id ?? lastId
     if (seen.push(event === 'open' ? event : `${id} ${data}`) > 3) break
   }
 
@@ -131,7 +133,7 @@ test('each stream gets a new request, which can name the id of the last event', 
   server.close()
 })
 
-test('the other nodes are asked only after a rejection that they may not share', async () => {
+test('other nodes are tried only if a rejection may be specific to one node', async () => {
   let code = ''
   const servers = [
     createStandIn(
@@ -141,12 +143,12 @@ test('the other nodes are asked only after a rejection that they may not share',
           .end(JSON.stringify({ error: { code, message: '' } })),
     ),
     createStandIn((_, response) => {
-      response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write(formatEvent('resumed', null))
     }),
   ]
 
   const nodes = new Nodes(await Promise.all(servers.map(listen)), { responseTimeoutMs: 60_000 })
-  const first = (rejection: string): Promise<unknown> => {
+  const firstEventAfter = (rejection: string): Promise<unknown> => {
     code = rejection
     return followRoot(nodes, new AbortController().signal)
       .next()
@@ -156,26 +158,28 @@ test('the other nodes are asked only after a rejection that they may not share',
       )
   }
 
-  equal([await first('superseded'), await first('too-old')], ['superseded', 'resumed'])
+  equal([await firstEventAfter('superseded'), await firstEventAfter('too-old')], ['superseded', 'resumed'])
 
   nodes.close()
   for (const server of servers) server.close()
 })
 
-test('a stream that falls silent is opened again', async () => {
+test('a stream that falls silent is reopened', async () => {
   let requests = 0
   const server = createStandIn((_, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('count', ++requests))
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(formatEvent('count', ++requests))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, silenceMs: 50 })
+
   for await (const { data } of followRoot(nodes, new AbortController().signal)) if (data === 2) break
+
   nodes.close()
   server.close()
 })
 
-test('while no node has a majority, streams are opened less and less often', async () => {
+test('while no node has a majority, streams are reopened with a growing backoff', async () => {
   const server = createStandIn((_, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('no-quorum', {}))
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(formatEvent('no-quorum', {}))
   })
   const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const timesMs: number[] = []

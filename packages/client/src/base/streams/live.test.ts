@@ -21,14 +21,14 @@ type Service = { readonly types?: Types }
 
 test('rows are typed as a map, and other arrays stay arrays', async () => {
   await using client = connect<Service>('http://127.0.0.1:1')
-  const size: number | undefined = client.live.rows(1).getSnapshot().value?.get('a')?.size
 
+  const size: number | undefined = client.live.rows(1).getSnapshot().value?.get('a')?.size
   const after: number | undefined = client.live.pairs().getSnapshot().value?.[0]?.after
 
   equal([size, after], [undefined, undefined])
 })
 
-test('a live value that nobody uses is freed, and one whose subscribe is kept is not', async () => {
+test('an unused live value is garbage collected, unless its `subscribe` function is still referenced', async () => {
   await using client = connect<Service>('http://127.0.0.1:1')
   const unused = new WeakRef(client.live.rows(1))
   const { subscribe } = client.live.rows(2)
@@ -41,7 +41,7 @@ test('a live value that nobody uses is freed, and one whose subscribe is kept is
   is(client.live.rows(2).subscribe, subscribe)
 })
 
-test('closing the client ends a live value that waits after an error', async () => {
+test('closing the client stops a live value that is waiting to retry', async () => {
   const server = createServer((_, response) =>
     response
       .writeHead(403, { 'quorate-node': 1 })
@@ -53,6 +53,7 @@ test('closing the client ends a live value that waits after an error', async () 
 
   live.subscribe(() => {})
   await waitUntil(() => live.getSnapshot().error?.code === 'forbidden', 'the watch is rejected')
+
   await client.close()
   await new Promise(setImmediate)
 

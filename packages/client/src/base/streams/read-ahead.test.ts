@@ -4,15 +4,15 @@ import { equal, is, ok } from 'uvu/assert'
 import { readAhead } from './read-ahead.ts'
 
 test('a slow caller receives the last item of each key, and then the error of the source', async () => {
-  async function* source(): AsyncGenerator<{ key: string; place: number }> {
-    yield* ['a', 'b', 'a', 'c', 'a'].map((key, place) => ({ key, place }))
+  async function* source(): AsyncGenerator<{ key: string; index: number }> {
+    yield* ['a', 'b', 'a', 'c', 'a'].map((key, index) => ({ key, index }))
     throw 'broken'
   }
 
   const received: unknown[] = []
   const read = async (): Promise<void> => {
     for await (const item of readAhead(source, new AbortController().signal)) {
-      received.push(`${item.key}${item.place}`)
+      received.push(`${item.key}${item.index}`)
       await turn()
     }
   }
@@ -21,7 +21,7 @@ test('a slow caller receives the last item of each key, and then the error of th
   equal(received, ['a0', 'b1', 'a4', 'c3'])
 })
 
-test('a source waits for its caller while very many items are unread', async () => {
+test('the source is paused while the buffer is full', async () => {
   let count = 0
 
   async function* source(): AsyncGenerator<{ key: string }> {
@@ -42,7 +42,7 @@ test('a source waits for its caller while very many items are unread', async () 
   is(received, 30_000)
 })
 
-test('an unread item is replaced, even while very many items are unread', async () => {
+test('an unread item is replaced even while the buffer is full', async () => {
   async function* source(): AsyncGenerator<{ key: string }> {
     for (let count = 0; count < 20_000; count++) yield { key: `${count % 10_000}` }
   }
@@ -56,44 +56,44 @@ test('an unread item is replaced, even while very many items are unread', async 
   is(received.length, 10_001)
 })
 
-test('if the caller stops reading while very many items are unread, the source still ends', async () => {
-  let hasEnded = false
+test('the source is closed if the caller stops reading while the buffer is full', async () => {
+  let isClosed = false
 
   async function* source(): AsyncGenerator<{ key: string }> {
     try {
       for (let count = 0; count < 30_000; count++) yield { key: `${count}` }
     } finally {
-      hasEnded = true
+      isClosed = true
     }
   }
 
   const items = readAhead(source, new AbortController().signal)
   await items.next()
   await turn()
-  is(hasEnded, false)
+  is(isClosed, false)
 
   await items.return()
   await turn()
-  is(hasEnded, true)
+  is(isClosed, true)
 })
 
-test('a source is ended when its caller stops reading, or when the signal fires', async () => {
-  const ends: unknown[] = []
+test('the source is aborted when the caller stops reading or the signal fires', async () => {
+  const abortReasons: unknown[] = []
 
   async function* source(signal: AbortSignal): AsyncGenerator<{ key: string }> {
-    signal.addEventListener('abort', () => ends.push(signal.reason))
+    signal.addEventListener('abort', () => abortReasons.push(signal.reason))
     yield* [{ key: 'a' }, { key: 'b' }]
   }
 
   for await (const _ of readAhead(source, new AbortController().signal)) break
-  is(ends.length, 1)
+  is(abortReasons.length, 1)
 
   const stop = new AbortController()
   const items = readAhead(source, stop.signal)
   await items.next()
   stop.abort('enough')
   is(await items.next().catch((reason) => reason), 'enough')
-  is(ends[1], 'enough')
+  is(abortReasons[1], 'enough')
 })
 
 test.run()

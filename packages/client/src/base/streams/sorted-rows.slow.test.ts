@@ -5,12 +5,13 @@ import { SortedRows } from './sorted-rows.ts'
 
 const keys = ['', '10', '9', 'B', 'a', 'a/1', '__proto__', 'ä', '😀', '\uffff']
 
-test('after random changes, each snapshot still reads like a sorted Map of its time', () => {
+test('after random changes, every earlier snapshot still matches its sorted Map', () => {
   const random = new Random(1)
   const history = [{ rows: SortedRows.empty, model: new Map<string, unknown>() }]
 
   for (const { rows, model } of history) {
     if (history.length === 500) break
+
     const changes = new Map(
       Array.from({ length: random.below(8) }, () => [
         random.pick(keys),

@@ -10,25 +10,25 @@ const spec: JobSpec = {
   limits: { memoryMb: 512 },
   retries: 3,
 }
-const places = ['at', 'command', 'env', 'limits.memoryMb', 'retries']
+const fields = ['at', 'command', 'env', 'limits.memoryMb', 'retries']
 
 test('values that the user has not edited stay exactly as they are', () => {
   equal(buildSpec(spec, {}, findScheduleKind(spec), findWorkKind(spec)), spec)
 })
 
-test('the text that a field shows is parsed to the same value', () => {
-  const edits = Object.fromEntries(places.map((place) => [place, formatSpecField(spec, place)]))
-  const { at, ...rest } = buildSpec({}, edits, 'at', 'command')
+test("a field's displayed text is parsed back to the same value", () => {
+  const edits = Object.fromEntries(fields.map((field) => [field, formatSpecField(spec, field)]))
 
-  const { at: before, ...others } = spec
+  const { at, ...otherFields } = buildSpec({}, edits, 'at', 'command')
 
-  equal(rest, others)
-  is(Date.parse(at ?? ''), Date.parse(before ?? ''))
+  const { at: expectedAt, ...expectedFields } = spec
+  equal(otherFields, expectedFields)
+  is(Date.parse(at ?? ''), Date.parse(expectedAt ?? ''))
 })
 
 test('clearing the only limit removes `limits` from the spec', () => {
-  const { limits, ...rest } = spec
-  equal(buildSpec(spec, { 'limits.memoryMb': '' }, 'at', 'command'), rest)
+  const { limits, ...otherFields } = spec
+  equal(buildSpec(spec, { 'limits.memoryMb': '' }, 'at', 'command'), otherFields)
 })
 
 test('selecting another schedule or another kind of work removes the values of the previous one', () => {
@@ -36,14 +36,14 @@ test('selecting another schedule or another kind of work removes the values of t
   equal(buildSpec(spec, { 'request.url': url }, 'hand', 'request'), { retries: 3, request: { url } })
 })
 
-test('a text that is not valid does no harm after another kind of work was selected', () => {
+test('invalid input is ignored once another kind of work is selected', () => {
   equal(buildSpec({ every: '1h' }, { input: '{bad', command: 'x' }, 'every', 'command'), {
     every: '1h',
     command: 'x',
   })
 })
 
-test('an environment variable without a value is refused', () => {
+test('an environment variable without a value is rejected', () => {
   throws(() => buildSpec(spec, { env: 'PATH' }, 'at', 'command'), /'PATH' must have the form NAME=VALUE/)
 })
 

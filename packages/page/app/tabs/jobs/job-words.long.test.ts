@@ -13,13 +13,13 @@ const schedules: readonly (readonly [JobSpec, string])[] = [
   [{}, 'Only by hand'],
 ]
 
-for (const [spec, words] of schedules) {
-  test(`${JSON.stringify(spec)} means: ${words}`, () => {
-    is(describeSchedule(spec), words)
+for (const [spec, description] of schedules) {
+  test(`${JSON.stringify(spec)} means: ${description}`, () => {
+    is(describeSchedule(spec), description)
   })
 }
 
-test('the next times follow the time zone of the job', () => {
+test("upcoming run times follow the job's time zone", () => {
   const beforeSummer = Date.parse('2027-03-27T12:00:00Z')
 
   const times = nextTimes({ cron: '0 9 * * *', timeZone: 'Europe/Berlin' }, beforeSummer, 2)
@@ -27,14 +27,14 @@ test('the next times follow the time zone of the job', () => {
   equal(times, [Date.parse('2027-03-28T07:00:00Z'), Date.parse('2027-03-29T07:00:00Z')])
 })
 
-test('a time that has passed is not a next time', () => {
+test('a time in the past is not listed as upcoming', () => {
   const spec = { at: '2027-01-01T02:00:00Z' }
   equal(nextTimes(spec, Date.parse('2027-01-01T01:00:00Z'), 1), [Date.parse(spec.at)])
   equal(nextTimes(spec, Date.parse('2027-01-01T03:00:00Z'), 1), [])
 })
 
-test('a schedule that is not valid is refused', () => {
-  // The nodes refuse cron seconds in other time zones than UTC, and durations with fractions.
+test('an invalid schedule is rejected', () => {
+  // The nodes reject cron seconds in time zones other than UTC, and fractional durations.
   const withSeconds = { cron: '0 0 2 * * *', timeZone: 'Europe/Berlin' }
   for (const spec of [{ cron: '0 2 *' }, withSeconds, { every: 'soon' }, { every: '1.5ms' }]) {
     throws(() => nextTimes(spec, 0, 1), undefined, JSON.stringify(spec))
@@ -42,14 +42,14 @@ test('a schedule that is not valid is refused', () => {
   throws(() => nextTimes({ cron: '0 2 * * *', timeZone: 'Berlin' }, 0, 1), /^The time zone .*'Berlin'/)
 })
 
-test('whereOf names the tag and the user of a job', () => {
+test("`describePlacement` names a job's tag and user", () => {
   is(
     describePlacement({ nodes: 'every', tag: 'db', user: 'backup' }),
     'On every node with the tag db, as backup',
   )
 })
 
-test('rulesOf says how many runs are kept', () => {
+test('`describeRules` says how many runs are kept', () => {
   equal(describeRules({ keepRuns: 1 }), ['Keeps only the last run.'])
   equal(describeRules({ keepRuns: 20 }), ['Keeps the last 20 runs.'])
 })

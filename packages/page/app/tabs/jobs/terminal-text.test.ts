@@ -16,7 +16,7 @@ test('colours become styles, and a search finds text across them', () => {
   )
 })
 
-test('other sequences are left out, and a progress bar shows its last state', () => {
+test('other escape sequences are stripped, and a progress bar shows its last state', () => {
   const pieces = splitOutput('\x1b]0;title\x0710%\r\x1b[K99%\r\n\x1b(B\x1b[mdone\r', '')
   is(pieces.map(({ text }) => text).join(''), '99%\r\ndone\r')
 })

@@ -12,18 +12,20 @@ const folders: Folders = new Map([
   ['app/db/', { items: [key('app/db/host')], cursor: null }],
 ])
 
-const draw = (...open: readonly string[]): string[] =>
-  listRows(folders, (each) => open.includes(each)).map(({ level, name }) => ' '.repeat(level - 1) + name)
+const render = (...openFolders: readonly string[]): string[] =>
+  listRows(folders, (path) => openFolders.includes(path)).map(
+    ({ level, name }) => ' '.repeat(level - 1) + name,
+  )
 
 test('open folders show their items, and offer more if they are incomplete', () => {
-  equal(draw('app/', 'app/db/'), ['app/', ' app/', ' db/', '  host', ' Show more …', 'top'])
+  equal(render('app/', 'app/db/'), ['app/', ' app/', ' db/', '  host', ' Show more …', 'top'])
 })
 
-test('a closed folder hides the open ones in it', () => {
-  equal(draw('app/db/'), ['app/', 'top'])
+test('a closed folder hides its open subfolders', () => {
+  equal(render('app/db/'), ['app/', 'top'])
 })
 
-test('foldersOf lists the folders that contain a key, the outermost first', () => {
+test('`listParentFolders` lists the folders that contain a key, outermost first', () => {
   equal(listParentFolders('app/db/host'), ['app/', 'app/db/'])
   equal(listParentFolders('jobs/'), ['jobs/'])
   equal(listParentFolders('version'), [])

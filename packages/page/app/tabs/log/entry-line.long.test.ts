@@ -7,7 +7,7 @@ const format = (
   service: string | null,
   name: string,
   input: unknown,
-  rest: Partial<LogRecord> = {},
+  overrides: Partial<LogRecord> = {},
 ): string =>
   formatEntryLine({
     index: 1,
@@ -20,7 +20,7 @@ const format = (
     service,
     name,
     input,
-    ...rest,
+    ...overrides,
   })
 
 const toBytes = (text: string) => ({ $bytes: Buffer.from(text).toString('hex') })
@@ -28,7 +28,6 @@ const caller = { name: 'ann', hasShare: false }
 
 test('keys and values appear as text, and binary values in hex', () => {
   const key = Buffer.from('größe').toString('latin1')
-
   is(
     format('store', 'put', { key, value: toBytes('a\nb'), ttlMs: 5_000, caller }),
     'put größe = a b for 5 s by ann',
@@ -39,7 +38,6 @@ test('keys and values appear as text, and binary values in hex', () => {
     { type: 'delete', range: { from: 'old/', below: 'old0' } },
     { $more: 3 },
   ]
-
   is(
     format('store', 'transact', { comparisons: [{}], success, caller }),
     'transact put pod = 6b 38 73 00, delete old/… (conditional) by ann',
@@ -51,16 +49,15 @@ test('locks, runs and membership changes are named', () => {
     { lock: 'a', mode: 'exclusive' },
     { lock: 'b', mode: 'shared' },
   ]
-
   is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) by ann:1')
   is(format('locks', 'keepAlive', [`ann:${'bc43'.repeat(8)}`, 'bob:1']), 'keepAlive ann:bc43…, bob:1')
   is(format('locks', 'closeSession', `ann:${'bc43'.repeat(8)}`), 'closeSession ann:bc43…')
 
-  const ended = [
+  const finishedRun = [
     { run: 7, job: 'backup', spec: {} },
     { status: 'done', result: { ok: false } },
   ]
-  is(format('jobs', 'attempt', ended, { kind: 'effect' }), 'attempt run 7 of backup → failed')
+  is(format('jobs', 'attempt', finishedRun, { kind: 'effect' }), 'attempt run 7 of backup → failed')
 
   const change = { joined: [], left: [{ nodeid: 3 }], members: [{ nodeid: 1 }, { nodeid: 2 }] }
   is(format(null, 'onMembership', change, { kind: 'membership' }), 'onMembership left: 3; members: 1, 2')
@@ -74,7 +71,7 @@ test("a user's command shows its fields, and why it was rejected", () => {
   )
 })
 
-test('an input of any shape gives a line', () => {
+test('an input of any shape can be formatted', () => {
   for (const input of [null, 7, [[]], { key: { toString: 1 }, success: [null], wants: 'x', value: [] }]) {
     for (const [service, name] of [
       ['store', 'put'],

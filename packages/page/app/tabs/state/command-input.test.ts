@@ -19,14 +19,14 @@ const build = (inputs: Record<string, string>): unknown =>
     new Map(Object.entries(inputs).map(([path, text]) => [toFieldId(path.split('.')), text])),
   )
 
-test('each property gets a field of its kind', () => {
+test('each property gets a field of the matching kind', () => {
   equal(
     listFields(schema).map(({ path, kind, isRequired }) => `${path.join('.')} ${kind} ${isRequired}`),
     ['name text true', 'isOpen choice false', 'tags json false', 'range.first number false'],
   )
 })
 
-test('texts become typed values, and empty optional fields are left out', () => {
+test('input strings become typed values, and empty optional fields are omitted', () => {
   equal(build({}), { name: '' })
   equal(build({ name: '5', isOpen: 'false', tags: '["a"]', 'range.first': '0' }), {
     name: '5',
