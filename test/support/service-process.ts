@@ -101,7 +101,14 @@ export class ServiceProcess implements ControlledProcess {
       ...process.execArgv,
       ...preloaded.flatMap(({ href }) => ['--import', href]),
       program,
-      ...['serve', '--storage', storage, '--host', '0.0.0.0', '--port', `${port}`, '--insecure'],
+      'serve',
+      '--storage',
+      storage,
+      '--host',
+      '0.0.0.0',
+      '--port',
+      `${port}`,
+      '--insecure',
       ...options,
     ]
     const child = this.#node.spawn(process.execPath, args, { env: { ...process.env, ...env } })

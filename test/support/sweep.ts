@@ -7,13 +7,56 @@ import { is } from 'uvu/assert'
 
 /** Strings that a URL, a proxy, a shell, JSON, YAML or a JavaScript object could alter or misinterpret. */
 export const oddTexts: readonly string[] = [
-  ...['a/b', 'a//b', '/a', 'a/', '/', 'a/./b', 'a/../b', '../jobs/a', 'a/runs', 'a/changes', 'a\\b'],
-  ...['.', '..', '...', '-', '-a', '*', 'a/-', '~'],
-  ...['a b', ' a ', 'a+b', 'a%b', 'a%2Fb', 'a?b=c', 'a&name=b', 'a#b', 'a;b', 'a: b', `'"$a`],
-  ...['a\n', 'a\n\n', 'a\r\nb\r', '\t', 'a\0b', '\x1b[31m', '\x7f\x85\u2028'],
+  'a/b',
+  'a//b',
+  '/a',
+  'a/',
+  '/',
+  'a/./b',
+  'a/../b',
+  '../jobs/a',
+  'a/runs',
+  'a/changes',
+  'a\\b',
+  '.',
+  '..',
+  '...',
+  '-',
+  '-a',
+  '*',
+  'a/-',
+  '~',
+  'a b',
+  ' a ',
+  'a+b',
+  'a%b',
+  'a%2Fb',
+  'a?b=c',
+  'a&name=b',
+  'a#b',
+  'a;b',
+  'a: b',
+  `'"$a`,
+  'a\n',
+  'a\n\n',
+  'a\r\nb\r',
+  '\t',
+  'a\0b',
+  '\x1b[31m',
+  '\x7f\x85\u2028',
   // The last one is half of a surrogate pair, which UTF-8 cannot express.
-  ...['\u00e9', 'e\u0301', '\u{1f600}', '\ufeffa', '\ufffd', '\ud83d'],
-  ...['__proto__', 'constructor', 'null', 'true', '007', '1e3'],
+  '\u00e9',
+  'e\u0301',
+  '\u{1f600}',
+  '\ufeffa',
+  '\ufffd',
+  '\ud83d',
+  '__proto__',
+  'constructor',
+  'null',
+  'true',
+  '007',
+  '1e3',
   '',
 ]
 
@@ -31,14 +74,22 @@ export const largeNumbers: readonly number[] = [2 ** 31, Number.MAX_SAFE_INTEGER
  */
 const zeroableDurations: readonly string[] = [
   // No waiting.
-  ...['waitMs', 'holdMs', 'lockDelayMs', 'delay', 'retryAfter', '--retry-after', '--drain-timeout'],
+  'waitMs',
+  'holdMs',
+  'lockDelayMs',
+  'delay',
+  'retryAfter',
+  '--retry-after',
+  '--drain-timeout',
   // No time to clean up.
-  ...['graceMs', '--grace'],
+  'graceMs',
+  '--grace',
   // No further attempts.
   'deadlineMs',
   'outageDeadlineMs',
   // These are Unix timestamps.
-  ...['fromMs', 'untilMs'],
+  'fromMs',
+  'untilMs',
 ]
 
 /**

@@ -70,7 +70,7 @@ test('a Map that a reducer has stored is frozen, and changes to it are undone', 
   equal(replica.state.kept, new Map([['a', { count: 1 }]]))
 })
 
-test('instances of classes are still refused', async () => {
+test('instances of classes are still rejected', async () => {
   for (const source of ['new (class Account {})()', 'new (class Object {})()', '/a/', 'new Int8Array(1)']) {
     throws(() => encode(foreign(source)), /is an instance of/)
   }

@@ -155,9 +155,11 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
 
 const script = fileURLToPath(new URL('read-only-disk.test-support.ts', import.meta.url))
 
-test('a data directory on a read-only file system can be read', async ({ folder }) => {
-  if (spawnSync('unshare', ['--mount', 'true']).status !== 0) return
+const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0
+if (!canMount) console.log('The test of a read-only file system is skipped. It needs root to mount one.')
+const withMounts = canMount ? test : test.skip
 
+withMounts('a data directory on a read-only file system can be read', async ({ folder }) => {
   const args = ['--mount', process.execPath, ...process.execArgv, script, join(folder.path, '..')]
   const { before, after } = JSON.parse(execFileSync('unshare', args, { encoding: 'utf8' }))
   assert.is(before, after)

@@ -344,6 +344,6 @@ test('no unfinished file is left', () => {
   )
 })
 
-test('the folder is removed', () => folder.remove())
+test.after(() => folder.remove())
 
 test.run()

@@ -387,6 +387,6 @@ async function* failingChunks(): AsyncGenerator<Uint8Array> {
   throw new Error('broken')
 }
 
-test('the folder is removed', () => folder.remove())
+test.after(() => folder.remove())
 
 test.run()

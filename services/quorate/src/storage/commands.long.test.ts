@@ -291,6 +291,6 @@ test('--help and --version succeed', async () => {
   match(await succeeds('log', '--help'), /--from <n>/)
 })
 
-test('the folder is removed', () => folder.remove())
+test.after(() => folder.remove())
 
 test.run()
