@@ -1,27 +1,35 @@
-// Measures how much slower `quorate` commits while pages are open and clients are connected.
+// Measures how much a crowd of open web pages and connected lock clients slows down Quorate's commits. Each
+// trial measures a writer twice: alone, and then with the crowd.
 //
-// Two figures have goals. `p50_vs_alone` is the latency of a commit at a moderate rate, divided by the
-// latency without pages and clients. `load_percent` is the part of a processor that each node spends on the
-// pages and clients, and therefore not on commits.
+// Two results have goals. `p50_vs_alone` compares the commit latency at a moderate rate. `load_percent` is
+// the share of a core that each node spends on the crowd, and therefore cannot spend on commits.
 //
-// `commits_vs_alone` compares the highest rates of commits, but exaggerates the difference: here, the pages
-// and clients use the same processors as the three nodes. Real pages and clients run on other hosts.
+// `commits_vs_alone` compares the peak commit rates. It exaggerates the difference, because this crowd
+// competes with the three nodes for the same cores, whereas real pages and clients run on other hosts.
 
 import { join } from 'node:path'
 import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'
-import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
-import type { Measured } from './support/callers.ts'
+import { BenchmarkCluster, relaxedTokenMs } from './support/bench-cluster.ts'
+import type { CallStats } from './support/callers.ts'
 import { connect } from './support/clients/connect.ts'
 import { servicePort } from './support/clients/quorate.ts'
-import { diskFolder } from './support/disk-folder.ts'
-import { figure, ratio } from './support/figures.ts'
-import { LineProgram, quorateCommand, schedulingClass, sourceCommand } from './support/line-program.ts'
+import { createDiskFolder } from './support/disk-folder.ts'
+import { medianRow, pluck, ratioRow, subtractTrials } from './support/figures.ts'
+import {
+  LineProgram,
+  quorateCommand,
+  readCpuMs,
+  schedulingClass,
+  sourceCommand,
+} from './support/line-program.ts'
 
 interface Effort {
   readonly trials: number
   readonly warmUpMs: number
-  /** Time between a change of the load and the measurement. */
+
+  /** Time for the nodes to settle after the load changes, before they are measured. */
   readonly settleMs: number
+
   readonly measureMs: number
   readonly pages: number
   readonly clients: number
@@ -42,106 +50,133 @@ const efforts: Efforts<Effort> = {
   smoke: { trials: 1, warmUpMs: 100, settleMs: 100, measureMs: 200, pages: 10, clients: 30 },
 }
 
-const writers = 256
-/** A moderate rate. At 500 commits/s, the daemons of three nodes already keep two processors busy. */
+const callers = 256
+
+/** Well below 500 commits/s, at which the three Corosync daemons already keep two cores busy. */
 const moderatePerSecond = 100
+
+const crowdSource = new URL('connections/crowd.ts', import.meta.url)
+
+interface Measurement {
+  /** Median latency at the moderate rate. */
+  readonly p50Us: number
+
+  /** CPU usage of each node at the moderate rate, as a percentage of one core. */
+  readonly busyPercent: number
+
+  /** Peak commit rate. */
+  readonly perSecond: number
+
+  /** CPU time per commit of all nodes together, at the peak rate. */
+  readonly cpuUs: number
+}
 
 export const bench: Bench = {
   description: `commits of quorate, without and with ${thorough.pages} open pages and ${thorough.clients} clients`,
   needsCluster: true,
-  async run({ effort, progress }) {
-    const { trials, warmUpMs, settleMs, measureMs, pages, clients } = efforts[effort]
+
+  async run({ effort: effortName, progress }) {
+    const effort = efforts[effortName]
+    const { trials, warmUpMs, pages, clients } = effort
+
     progress('Starting three nodes ...')
-    await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
-    const nodes = await startNodes(cluster, diskFolder(), clients)
+    await using cluster = await BenchmarkCluster.start({ corosync: true, tokenMs: relaxedTokenMs })
+    const servers = await startServers(cluster, createDiskFolder(), clients)
     const crowd = await startCrowd(cluster)
     const writer = await connect(cluster, 'quorate')
-    const write = (milliseconds: number, perSecond = Number.POSITIVE_INFINITY): Promise<Measured> =>
-      writer.call(`write ${writers} ${milliseconds} ${perSecond}`)
-    /** Measures writes, and the processor time of all nodes meanwhile. */
-    const measure = async (perSecond?: number): Promise<readonly [Measured, cpuMs: number]> => {
-      const cpuMs = (): number => nodes.reduce((sum, node) => sum + node.cpuMs, 0)
-      const beforeMs = cpuMs()
-      return [await write(measureMs, perSecond), cpuMs() - beforeMs]
-    }
-    const measureTrial = async (): Promise<Figures> => {
-      // The moderate rate comes first, because nodes still tidy up for a while after many commits.
-      await write(settleMs, moderatePerSecond)
-      const [{ p50Us }, moderateCpuMs] = await measure(moderatePerSecond)
-      await write(settleMs / 4)
-      const [{ perSecond }, cpuMs] = await measure()
-      return {
-        p50Us,
-        busyPercent: (100 * moderateCpuMs) / measureMs / nodes.length,
-        perSecond,
-        cpuUs: (1e6 * cpuMs) / (perSecond * measureMs),
-      }
-    }
+
     progress('Warming up ...')
     await crowd.call(`open ${clients}`)
-    await write(warmUpMs)
+    await write(writer, warmUpMs)
     await crowd.call(`join ${pages}`)
-    await write(warmUpMs)
-    const [alone, crowded]: [Figures[], Figures[]] = [[], []]
+    await write(writer, warmUpMs)
+
+    const alone: Measurement[] = []
+    const crowded: Measurement[] = []
     for (let trial = 1; trial <= trials; trial++) {
       progress(`Trial ${trial} of ${trials} ...`)
       await crowd.call('leave')
-      alone.push(await measureTrial())
+      alone.push(await measureCommits(writer, servers, effort))
+
       await crowd.call(`join ${pages}`)
-      crowded.push(await measureTrial())
+      crowded.push(await measureCommits(writer, servers, effort))
     }
-    return { rows: rowsOf(alone, crowded), versions: { trials: `${trials}`, scheduling: schedulingClass } }
+
+    return { rows: buildRows(alone, crowded), versions: { trials: `${trials}`, scheduling: schedulingClass } }
   },
 }
 
-/** Figures of one trial, either without or with the pages and clients. */
-interface Figures {
-  /** Median latency at the moderate rate. */
-  readonly p50Us: number
-  /** Processor time that each node takes at the moderate rate, in percent of one processor. */
-  readonly busyPercent: number
-  /** Highest rate of commits. */
-  readonly perSecond: number
-  /** Processor time of all nodes for each commit at the highest rate. */
-  readonly cpuUs: number
-}
+async function startServers(
+  cluster: BenchmarkCluster,
+  folder: string,
+  clients: number,
+): Promise<LineProgram[]> {
+  // Without access tokens the service counts all clients as one, so raise the per-client session limit.
+  const setLimitArgs = ['-s', 'quorate.locks.sessionsPerClientMax', 'u32', `${clients}`]
+  await Promise.all(cluster.servers.map((node) => node.exec('corosync-cmapctl', setLimitArgs)))
 
-/** Starts `quorate serve` on three nodes. */
-async function startNodes(cluster: BenchCluster, folder: string, clients: number): Promise<LineProgram[]> {
-  // Without access tokens, the service counts all clients as one. So raise the limit of sessions per client.
-  const limit = ['-s', 'quorate.locks.sessionsPerClientMax', 'u32', `${clients}`]
-  await Promise.all(cluster.servers.map((node) => node.exec('corosync-cmapctl', limit)))
-  const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${servicePort}`, '--storage']
-  const nodes = cluster.servers.map((node) => {
-    const command = quorateCommand(...options, join(folder, `node-${node.id}`))
-    return new LineProgram(node, ['env', 'NODE_ENV=production', ...command])
+  const options = ['--host', '0.0.0.0', '--insecure', '--port', `${servicePort}`]
+  const starting = cluster.servers.map((node) => {
+    const commandLine = quorateCommand('serve', ...options, '--storage', join(folder, `node-${node.id}`))
+    return LineProgram.start(node, ['env', 'NODE_ENV=production', ...commandLine])
   })
-  await Promise.all(nodes.map((node) => node.respond()))
-  return nodes
+  return Promise.all(starting)
 }
 
-/** Starts the process of the pages and clients. */
-async function startCrowd(cluster: BenchCluster): Promise<LineProgram> {
+function startCrowd(cluster: BenchmarkCluster): Promise<LineProgram> {
   const urls = cluster.servers.map(({ address }) => `http://${address}:${servicePort}`)
-  const program = new URL('connections/crowd.ts', import.meta.url)
-  const crowd = new LineProgram(cluster.client, sourceCommand(program, ...urls))
-  await crowd.respond()
-  return crowd
+  return LineProgram.start(cluster.client, sourceCommand(crowdSource, ...urls))
 }
 
-function rowsOf(alone: readonly Figures[], crowded: readonly Figures[]): Row[] {
-  const of = (figures: readonly Figures[], key: keyof Figures): number[] => figures.map((each) => each[key])
-  const load = crowded.map(({ busyPercent }, trial) => busyPercent - (alone[trial] as Figures).busyPercent)
+function write(
+  writer: LineProgram,
+  durationMs: number,
+  perSecond = Number.POSITIVE_INFINITY,
+): Promise<CallStats> {
+  return writer.call(`write ${callers} ${durationMs} ${perSecond}`)
+}
+
+async function measureCommits(
+  writer: LineProgram,
+  servers: readonly LineProgram[],
+  { settleMs, measureMs }: Effort,
+): Promise<Measurement> {
+  // The moderate rate comes first, because the nodes keep cleaning up for a while after a heavy load.
+  await write(writer, settleMs, moderatePerSecond)
+  const cpuBeforeModerateMs = readTotalCpuMs(servers)
+  const { p50Us } = await write(writer, measureMs, moderatePerSecond)
+  const moderateCpuMs = readTotalCpuMs(servers) - cpuBeforeModerateMs
+
+  await write(writer, settleMs / 4)
+  const cpuBeforePeakMs = readTotalCpuMs(servers)
+  const { perSecond } = await write(writer, measureMs)
+  const peakCpuMs = readTotalCpuMs(servers) - cpuBeforePeakMs
+
+  return {
+    p50Us,
+    busyPercent: (100 * moderateCpuMs) / measureMs / servers.length,
+    perSecond,
+    cpuUs: (1e6 * peakCpuMs) / (perSecond * measureMs),
+  }
+}
+
+function readTotalCpuMs(servers: readonly LineProgram[]): number {
+  return servers.reduce((sum, { pid }) => sum + readCpuMs(pid), 0)
+}
+
+function buildRows(alone: readonly Measurement[], crowded: readonly Measurement[]): Row[] {
+  const crowdPercent = subtractTrials(pluck(crowded, 'busyPercent'), pluck(alone, 'busyPercent'))
+
   return [
-    ratio('p50_vs_alone', of(crowded, 'p50Us'), of(alone, 'p50Us')),
-    figure('load_percent', load, '%'),
-    ratio('commits_vs_alone', of(crowded, 'perSecond'), of(alone, 'perSecond'), 'higher'),
-    ratio('cpu_per_commit_vs_alone', of(crowded, 'cpuUs'), of(alone, 'cpuUs')),
-    figure('p50_us', of(crowded, 'p50Us'), 'µs'),
-    figure('p50_alone_us', of(alone, 'p50Us'), 'µs'),
-    figure('commits_per_s', of(crowded, 'perSecond'), '/s', 'higher'),
-    figure('commits_alone_per_s', of(alone, 'perSecond'), '/s', 'higher'),
-    figure('cpu_per_commit_us', of(crowded, 'cpuUs'), 'µs'),
-    figure('cpu_per_commit_alone_us', of(alone, 'cpuUs'), 'µs'),
+    ratioRow('p50_vs_alone', pluck(crowded, 'p50Us'), pluck(alone, 'p50Us')),
+    medianRow('load_percent', crowdPercent, '%'),
+    ratioRow('commits_vs_alone', pluck(crowded, 'perSecond'), pluck(alone, 'perSecond'), 'higher'),
+    ratioRow('cpu_per_commit_vs_alone', pluck(crowded, 'cpuUs'), pluck(alone, 'cpuUs')),
+    medianRow('p50_us', pluck(crowded, 'p50Us'), 'µs'),
+    medianRow('p50_alone_us', pluck(alone, 'p50Us'), 'µs'),
+    medianRow('commits_per_s', pluck(crowded, 'perSecond'), '/s', 'higher'),
+    medianRow('commits_alone_per_s', pluck(alone, 'perSecond'), '/s', 'higher'),
+    medianRow('cpu_per_commit_us', pluck(crowded, 'cpuUs'), 'µs'),
+    medianRow('cpu_per_commit_alone_us', pluck(alone, 'cpuUs'), 'µs'),
   ]
 }

@@ -1,14 +1,16 @@
-// Measures the replication core alone: three replicas, an in-memory network and their callers in one thread.
+// Measures the replication core in isolation. Three replicas, their in-memory network and their callers all
+// run in a single thread.
 
 import type { Bench, Row } from '../scripts/bench/bench.ts'
-import { checkGroup, type Load, type Measured, measure, openGroup } from './core/group.ts'
-import { median, row } from './support/figures.ts'
+import { type CommitStats, checkConsistency, type Load, measureCommits, openGroup } from './core/group.ts'
+import { median, pluck, row } from './support/figures.ts'
 
-const loads: readonly (Load & { readonly name: string })[] = [
-  { name: '1', clients: 1, inFlight: 1 },
-  { name: '256', clients: 1, inFlight: 256 },
-  { name: '3x256', clients: 3, inFlight: 256 },
+const loads: readonly Load[] = [
+  { name: '1', origins: 1, inFlight: 1 },
+  { name: '256', origins: 1, inFlight: 256 },
+  { name: '3x256', origins: 3, inFlight: 256 },
 ]
+
 const efforts = {
   thorough: { trials: 9, warmUpMs: 3000, measureMs: 1500 },
   quick: { trials: 3, warmUpMs: 1500, measureMs: 500 },
@@ -17,27 +19,34 @@ const efforts = {
 
 export const bench: Bench = {
   description: 'replication core: three replicas on the in-memory network in one process, commands of 100 B',
-  async run(context) {
-    const { trials, warmUpMs, measureMs } = efforts[context.effort]
+
+  async run({ effort, progress }) {
+    const { trials, warmUpMs, measureMs } = efforts[effort]
+
     const replicas = await openGroup()
-    const results = new Map<string, Measured[]>(loads.map(({ name }) => [name, []]))
-    for (const load of loads) await measure(replicas, load, warmUpMs)
+    for (const load of loads) await measureCommits(replicas, load, warmUpMs)
+
+    const statsByLoad = new Map<Load, CommitStats[]>(loads.map((load) => [load, []]))
     for (let trial = 1; trial <= trials; trial++) {
-      context.progress(`Trial ${trial} of ${trials} ...`)
-      for (const load of loads) results.get(load.name)?.push(await measure(replicas, load, measureMs))
+      progress(`Trial ${trial} of ${trials} ...`)
+      for (const [load, stats] of statsByLoad) {
+        stats.push(await measureCommits(replicas, load, measureMs))
+      }
     }
-    await checkGroup(replicas)
+
+    await checkConsistency(replicas)
     await Promise.all(replicas.map((replica) => replica.close()))
-    return { rows: [...results].flatMap(([name, measured]) => rowsOf(name, measured)), versions: {} }
+
+    const rows = [...statsByLoad].flatMap(([load, stats]) => buildRows(load, stats))
+    return { rows, versions: {} }
   },
 }
 
-function rowsOf(name: string, measured: readonly Measured[]): Row[] {
-  const middle = (of: keyof Measured): number => median(measured.map((each) => each[of]))
+function buildRows({ name }: Load, trials: readonly CommitStats[]): Row[] {
   return [
-    row(`commits_per_s_${name}`, middle('commitsPerSecond'), 'commits/s', 'higher'),
-    row(`latency_p50_${name}_us`, middle('p50Us'), 'µs'),
-    row(`latency_p99_${name}_us`, middle('p99Us'), 'µs'),
-    row(`cpu_per_commit_${name}_us`, middle('cpuUs'), 'µs'),
+    row(`commits_per_s_${name}`, median(pluck(trials, 'commitsPerSecond')), 'commits/s', 'higher'),
+    row(`latency_p50_${name}_us`, median(pluck(trials, 'p50Us')), 'µs'),
+    row(`latency_p99_${name}_us`, median(pluck(trials, 'p99Us')), 'µs'),
+    row(`cpu_per_commit_${name}_us`, median(pluck(trials, 'cpuUs')), 'µs'),
   ]
 }

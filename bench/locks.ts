@@ -1,11 +1,12 @@
-// Measures the lock service with many locks held.
+// Measures whether the lock service grants locks more slowly while many are held, and how much memory a held
+// lock takes.
 
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { startLockService } from './locks/start.ts'
-import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
-import type { Measured } from './support/callers.ts'
-import { diskFolder } from './support/disk-folder.ts'
-import { figure, ratio, row } from './support/figures.ts'
+import { BenchmarkCluster, relaxedTokenMs } from './support/bench-cluster.ts'
+import type { CallStats } from './support/callers.ts'
+import { createDiskFolder } from './support/disk-folder.ts'
+import { medianRow, pluck, ratioRow, row } from './support/figures.ts'
 import { type LineProgram, schedulingClass } from './support/line-program.ts'
 import type { MemoryUse } from './support/replicas/memory-use.ts'
 
@@ -26,49 +27,60 @@ const efforts: Efforts<Effort> = {
 export const bench: Bench = {
   description: 'lock service: CPU time and memory with 100,000 held locks',
   needsCluster: true,
+
   async run(context) {
     const effort = efforts[context.effort]
-    const folder = diskFolder()
+    const folder = createDiskFolder()
+
     context.progress('Starting the lock service ...')
-    await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
+    await using cluster = await BenchmarkCluster.start({ corosync: true, tokenMs: relaxedTokenMs })
     const [node] = (await startLockService(cluster, folder)) as [LineProgram]
+
     return {
-      rows: await manyLocks(node, effort, context),
+      rows: await compareEmptyAndHeld(node, effort, context),
       versions: { trials: String(effort.trials), scheduling: schedulingClass },
     }
   },
 }
 
-/** Measures grants and the memory use, first while no locks are held, and then while many are. */
-async function manyLocks(
+async function compareEmptyAndHeld(
   node: LineProgram,
-  { trials, warmUpMs, measureMs, sessions, locks }: Effort,
+  effort: Effort,
   { progress }: BenchContext,
 ): Promise<Row[]> {
-  const grants = async (): Promise<Measured[]> => {
-    const measured: Measured[] = []
-    for (let trial = 1; trial <= trials; trial++) measured.push(await node.call(`grants ${measureMs}`))
-    return measured
-  }
-  const heapBytes = async (): Promise<number> => (await node.call<MemoryUse>('memoryUseAfterGc')).heap
+  const { warmUpMs, sessions, locks } = effort
+
   progress('Measuring grants while no locks are held ...')
   await node.call(`grants ${warmUpMs}`)
-  const emptyBytes = await heapBytes()
-  const empty = await grants()
+  const emptyBytes = await measureHeapBytes(node)
+  const empty = await measureGrants(node, effort)
+
   progress(`Measuring grants while ${sessions} sessions hold ${locks} locks ...`)
   await node.call(`hold ${sessions} ${locks}`)
   await node.call(`grants ${warmUpMs / 2}`)
-  const heldBytes = await heapBytes()
-  const held = await grants()
-  const laterBytes = await heapBytes()
-  const cpuUs = (measured: readonly Measured[]): number[] => measured.map((each) => each.cpuUs)
-  const p50Us = (measured: readonly Measured[]): number[] => measured.map((each) => each.p50Us)
+  const heldBytes = await measureHeapBytes(node)
+  const held = await measureGrants(node, effort)
+  const finalBytes = await measureHeapBytes(node)
+
   return [
-    ratio('held_p50_vs_empty', p50Us(held), p50Us(empty)),
-    ratio('held_cpu_vs_empty', cpuUs(held), cpuUs(empty)),
-    figure('grant_cpu_us', cpuUs(empty), 'µs'),
-    figure('held_grant_cpu_us', cpuUs(held), 'µs'),
+    ratioRow('held_p50_vs_empty', pluck(held, 'p50Us'), pluck(empty, 'p50Us')),
+    ratioRow('held_cpu_vs_empty', pluck(held, 'cpuUs'), pluck(empty, 'cpuUs')),
+    medianRow('grant_cpu_us', pluck(empty, 'cpuUs'), 'µs'),
+    medianRow('held_grant_cpu_us', pluck(held, 'cpuUs'), 'µs'),
     row('bytes_per_lock', (heldBytes - emptyBytes) / locks, 'B'),
-    row('held_growth_mb', (laterBytes - heldBytes) / 1e6, 'MB'),
+    row('held_growth_mb', (finalBytes - heldBytes) / 1e6, 'MB'),
   ]
+}
+
+async function measureGrants(node: LineProgram, { trials, measureMs }: Effort): Promise<CallStats[]> {
+  const stats: CallStats[] = []
+  for (let trial = 1; trial <= trials; trial++) {
+    stats.push(await node.call(`grants ${measureMs}`))
+  }
+  return stats
+}
+
+async function measureHeapBytes(node: LineProgram): Promise<number> {
+  const { heap } = await node.call<MemoryUse>('memoryUseAfterGc')
+  return heap
 }

@@ -6,8 +6,8 @@ import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { fronts, OverloadTest } from '../test/support/overload/overload.ts'
 import { median, row } from './support/figures.ts'
 
-/** The titles of the targets to attack. */
-const efforts: Efforts<RegExp> = {
+/** Selects the routes to attack by their titles. */
+const targetPatterns: Efforts<RegExp> = {
   thorough: /./,
   quick:
     /^POST \/queries\/(admin\/status|locks\/(list|get)|store\/list)$|unknown path|^gRPC KV\/(Range|Txn)|HTTP\/2/,
@@ -16,24 +16,30 @@ const efforts: Efforts<RegExp> = {
 
 export const bench: Bench = {
   description: 'how long a well-behaved client waits while another one attacks each route',
+
   async run({ effort, progress }) {
-    const waits = new Map<string, number[]>()
-    let growthMb = 0
+    const waitsByAttack = new Map<string, number[]>()
+    let memoryGrowthMb = 0
+
     for (const front of fronts) {
       progress('Starting a node with a large state ...')
       await using overload = await OverloadTest.open()
+
       for await (const { title, name, attack } of overload.listRounds(front)) {
-        if (!efforts[effort].test(title)) continue
+        if (!targetPatterns[effort].test(title)) continue
+
         const outcome = await overload.run(attack)
-        waits.set(name, [...(waits.get(name) ?? []), outcome.waitMs])
-        growthMb = Math.max(growthMb, outcome.growthMb)
+        const earlierWaitsMs = waitsByAttack.get(name) ?? []
+        waitsByAttack.set(name, [...earlierWaitsMs, outcome.waitMs])
+        memoryGrowthMb = Math.max(memoryGrowthMb, outcome.growthMb)
         progress(`${title}, ${name}: ${outcome.waitMs.toFixed(0)} ms`)
       }
     }
-    const rows = [...waits].flatMap(([name, allMs]) => [
-      row(`${name}_median_ms`, median(allMs), 'ms'),
-      row(`${name}_longest_ms`, Math.max(...allMs), 'ms'),
+
+    const rows = [...waitsByAttack].flatMap(([name, waitsMs]) => [
+      row(`${name}_median_ms`, median(waitsMs), 'ms'),
+      row(`${name}_longest_ms`, Math.max(...waitsMs), 'ms'),
     ])
-    return { rows: [...rows, row('growth_mb', growthMb, 'MB')], versions: {} }
+    return { rows: [...rows, row('growth_mb', memoryGrowthMb, 'MB')], versions: {} }
   },
 }

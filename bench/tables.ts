@@ -5,85 +5,103 @@ import { closeSync, openSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { ChunkDecoder } from '@quorate/core/internal/simulation'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
-import type { Bench, Row } from '../scripts/bench/bench.ts'
+import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'
 import { row } from './support/figures.ts'
 import { memoryUseAfterGc } from './support/replicas/memory-use.ts'
-import { keyOf, type Seat, seatOf } from './support/seats.ts'
+import { createSeat, type Seat, seatKey } from './support/seats.ts'
 import { BoxOffice } from './tables/box-office.ts'
-import { cpuNanosecondsEach, type Turns, takeTurns } from './tables/turns.ts'
+import { measureCpuNs, measureTurns, type TurnStats } from './tables/turns.ts'
 
-/** Size of a snapshot's chunks, as in replicas. */
+const entryCounts: Efforts<number> = { thorough: 1_000_000, quick: 100_000, smoke: 10_000 }
+
+/** The chunk size that replicas use for snapshots. */
 const chunkBytes = 128 * 1024
+
 /** Commands applied in each turn of the event loop, in addition to encoding one chunk of the snapshot. */
 const commandsPerTurn = 16
-const fillBatch = 1000
+const entriesPerFill = 1000
 const entryBytes = 200
+const digestCalls = 100
+
+/** Distance between the indexes of two entries that are accessed one after the other. */
+const accessStride = 31
 
 export const bench: Bench = {
   description:
     'a table of a million entries of 200 B: reads, writes, memory, snapshot, restore, pauses, digest',
+
   async run({ effort, progress }) {
-    const entries = { thorough: 1_000_000, quick: 100_000, smoke: 10_000 }[effort]
+    const entries = entryCounts[effort]
+
     progress(`Filling ${entries} entries ...`)
-    const office = new BoxOffice().begin()
-    const filled = await fill(office, entries)
+    const office = new BoxOffice()
+    office.initialize()
+    const fillRows = await measureFill(office, entries)
+
     progress('Reading and writing ...')
-    const each = accessTimes(office, entries)
+    const accessRows = measureAccess(office, entries)
+
+    // The first snapshot is slower, because V8 has not optimised the code yet and is still collecting the
+    // garbage from earlier measurements.
     progress('Taking a snapshot while commands are applied ...')
-    const first = await takeSnapshot('first_snapshot', office, entries)
-    const taken = await takeSnapshot('snapshot', office, entries)
+    const coldSnapshotRows = await measureSnapshot('first_snapshot', office, entries)
+    const warmSnapshotRows = await measureSnapshot('snapshot', office, entries)
+
     progress('Restoring ...')
-    return { rows: [...filled, ...each, ...first, ...taken, ...(await restore(office))], versions: {} }
+    const restoreRows = await measureRestore(office)
+
+    const rows = [...fillRows, ...accessRows, ...coldSnapshotRows, ...warmSnapshotRows, ...restoreRows]
+    return { rows, versions: {} }
   },
 }
 
-async function fill(office: BoxOffice, entries: number): Promise<Row[]> {
-  const before = memoryUseAfterGc().heap
-  let from = 0
-  const { seconds, cpuSeconds } = await takeTurns(() => {
-    office.fill(from, fillBatch)
-    from += fillBatch
-    return from >= entries
+async function measureFill(office: BoxOffice, entries: number): Promise<Row[]> {
+  const heapBefore = memoryUseAfterGc().heap
+
+  let filled = 0
+  const { seconds, cpuSeconds } = await measureTurns(() => {
+    office.fill(filled, entriesPerFill)
+    filled += entriesPerFill
+    return filled >= entries
   })
-  const beyondData = (memoryUseAfterGc().heap - before) / entries - entryBytes
+
+  const heapBytesPerEntry = (memoryUseAfterGc().heap - heapBefore) / entries
   return [
     row('fill_per_s', entries / seconds, 'entries/s', 'higher'),
     row('fill_per_cpu_s', entries / cpuSeconds, 'entries/s', 'higher'),
-    row('beyond_data_bytes', beyondData, 'B'),
+    row('beyond_data_bytes', heapBytesPerEntry - entryBytes, 'B'),
   ]
 }
 
-function accessTimes(office: BoxOffice, entries: number): Row[] {
+/** Times reads and writes of a fifth of the entries, with a plain `Map` of the same size as the baseline. */
+function measureAccess(office: BoxOffice, entries: number): Row[] {
   const count = entries / 5
-  const places = Array.from({ length: count }, (_, at) => (at * 31) % entries)
-  const keys = places.map((place) => Buffer.from(keyOf(place)).toString())
-  const seats = places.map(seatOf)
-  const map = new Map<string, Seat>(Array.from({ length: entries }, (_, at) => [keyOf(at), seatOf(at)]))
+  const indexes = Array.from({ length: count }, (_, access) => (access * accessStride) % entries)
+  const keys = indexes.map((index) => Buffer.from(seatKey(index)).toString())
+  const seats = indexes.map(createSeat)
+  const map = new Map<string, Seat>(
+    Array.from({ length: entries }, (_, index) => [seatKey(index), createSeat(index)]),
+  )
+
+  // Compute the first digest outside the measurement.
   const { state } = office.replicated
-  const digest = () => office.replicated.digest()
-  digest()
+  const computeDigest = () => office.replicated.digest()
+  computeDigest()
+
+  const getNs = measureCpuNs(count, (access) => state.seats.get(keys[access] as string))
+  const mapGetNs = measureCpuNs(count, (access) => map.get(keys[access] as string))
+  const fillNs = measureCpuNs(count / entriesPerFill, (batch) =>
+    office.fill(batch * entriesPerFill, entriesPerFill),
+  )
+  const mapSetNs = measureCpuNs(count, (access) => map.set(keys[access] as string, seats[access] as Seat))
+  const digestNs = measureCpuNs(digestCalls, computeDigest)
+
   return [
-    row(
-      'get_ns',
-      cpuNanosecondsEach(count, (at) => state.seats.get(keys[at] as string)),
-      'ns',
-    ),
-    row(
-      'get_map_ns',
-      cpuNanosecondsEach(count, (at) => map.get(keys[at] as string)),
-      'ns',
-    ),
-    row(
-      'set_ns',
-      cpuNanosecondsEach(count / fillBatch, (at) => office.fill(at * fillBatch, fillBatch)) / fillBatch,
-      'ns',
-    ),
-    row(
-      'set_map_ns',
-      cpuNanosecondsEach(count, (at) => map.set(keys[at] as string, seats[at] as Seat)),
-      'ns',
-    ),
-    row('digest_us', cpuNanosecondsEach(100, digest) / 1000, 'µs'),
+    row('get_ns', getNs, 'ns'),
+    row('get_map_ns', mapGetNs, 'ns'),
+    row('set_ns', fillNs / entriesPerFill, 'ns'),
+    row('set_map_ns', mapSetNs, 'ns'),
+    row('digest_us', digestNs / 1000, 'µs'),
   ]
 }
 
@@ -91,80 +109,94 @@ function accessTimes(office: BoxOffice, entries: number): Row[] {
  * Takes a snapshot while commands are applied. For comparison, it then measures the same number of turns with
  * commands alone.
  *
- * Both measurements include garbage collections. No collection is forced first, because that would discard
- * compiled code. The first snapshot is slower: V8 has not optimised the code yet, and the garbage of earlier
- * measurements is still being collected.
+ * Both measurements include garbage collections. No collection is forced beforehand, because that would
+ * discard compiled code.
  */
-async function takeSnapshot(name: string, office: BoxOffice, entries: number): Promise<Row[]> {
-  let at = 0
-  let bytes = 0
-  let turns = 0
-  const sell = () => {
-    office.sell(at % entries, commandsPerTurn)
-    at += commandsPerTurn
+async function measureSnapshot(name: string, office: BoxOffice, entries: number): Promise<Row[]> {
+  let sold = 0
+  const applyCommands = () => {
+    office.sell(sold % entries, commandsPerTurn)
+    sold += commandsPerTurn
   }
+
+  let snapshotBytes = 0
+  let snapshotTurns = 0
   const encoder = office.replicated.captureSnapshot()
-  const taken = await takeTurns(() => {
+  const withSnapshot = await measureTurns(() => {
     const chunk = encoder.next(chunkBytes)
-    bytes += chunk.bytes.length
-    turns += 1
-    sell()
+    snapshotBytes += chunk.bytes.length
+    snapshotTurns += 1
+    applyCommands()
     return chunk.isLast
   })
-  const alone = await takeTurns(() => {
-    sell()
-    return --turns === 0
+
+  let remainingTurns = snapshotTurns
+  const commandsAlone = await measureTurns(() => {
+    applyCommands()
+    remainingTurns -= 1
+    return remainingTurns === 0
   })
+
   return [
-    ...rowsOf(name, taken),
-    row(`${name}_mb_per_s`, bytes / taken.seconds / 1e6, 'MB/s', 'higher'),
-    row(`${name}_commands_alone_pause_ms`, alone.longestMs, 'ms'),
-    row(`${name}_commands_alone_pause_cpu_ms`, alone.longestCpuMs, 'ms'),
+    ...buildTurnRows(name, withSnapshot),
+    row(`${name}_mb_per_s`, snapshotBytes / withSnapshot.seconds / 1e6, 'MB/s', 'higher'),
+    row(`${name}_commands_alone_pause_ms`, commandsAlone.longestMs, 'ms'),
+    row(`${name}_commands_alone_pause_cpu_ms`, commandsAlone.longestCpuMs, 'ms'),
   ]
 }
 
 /**
- * Restores the snapshot from a file, since its bytes in memory would be additional work for the garbage
- * collector.
+ * The snapshot goes through a file, because keeping it in memory would add work for the garbage collector.
  */
-async function restore(office: BoxOffice): Promise<Row[]> {
-  const file = openSync(join(temporaryFolder('bench'), 'snapshot'), 'w+')
+async function measureRestore(office: BoxOffice): Promise<Row[]> {
+  const fd = openSync(join(temporaryFolder('bench'), 'snapshot'), 'w+')
   try {
-    save(office, file)
-    return await restoreFrom(file, office.replicated.digest())
+    writeSnapshot(office, fd)
+    const stats = await restoreSnapshot(fd, office.replicated.digest())
+    return buildTurnRows('restore', stats)
   } finally {
-    closeSync(file)
+    closeSync(fd)
   }
 }
 
-function save(office: BoxOffice, file: number): void {
+function writeSnapshot(office: BoxOffice, fd: number): void {
   const encoder = office.replicated.captureSnapshot()
-  for (let isLast = false; !isLast; ) {
+
+  while (true) {
     const chunk = encoder.next(chunkBytes)
-    isLast = chunk.isLast
-    writeSync(file, chunk.bytes)
+    writeSync(fd, chunk.bytes)
+    if (chunk.isLast) return
   }
 }
 
-async function restoreFrom(file: number, digest: number): Promise<Row[]> {
+async function restoreSnapshot(fd: number, expectedDigest: number): Promise<TurnStats> {
   const decoder = new ChunkDecoder()
   const restored = new BoxOffice()
-  const chunk = Buffer.allocUnsafeSlow(chunkBytes)
-  let at = 0
-  const turns = await takeTurns(() => {
-    const bytes = readSync(file, chunk, 0, chunkBytes, at)
-    at += bytes
-    if (bytes > 0) decoder.add(chunk.subarray(0, bytes))
-    else restored.replicated.restoreFrom(decoder)
-    return bytes === 0
+  const buffer = Buffer.allocUnsafeSlow(chunkBytes)
+  let position = 0
+
+  const stats = await measureTurns(() => {
+    const bytesRead = readSync(fd, buffer, 0, chunkBytes, position)
+    if (bytesRead === 0) {
+      restored.replicated.restoreFrom(decoder)
+      return true
+    }
+
+    position += bytesRead
+    decoder.add(buffer.subarray(0, bytesRead))
+    return false
   })
-  if (restored.replicated.digest() !== digest) {
+
+  if (restored.replicated.digest() !== expectedDigest) {
     throw new Error('The restored state differs from the original: their digests are not equal')
   }
-  return rowsOf('restore', turns)
+  return stats
 }
 
-function rowsOf(name: string, { seconds, cpuSeconds, longestMs, longestCpuMs, p99CpuMs }: Turns): Row[] {
+function buildTurnRows(
+  name: string,
+  { seconds, cpuSeconds, longestMs, longestCpuMs, p99CpuMs }: TurnStats,
+): Row[] {
   return [
     row(`${name}_s`, seconds, 's'),
     row(`${name}_cpu_s`, cpuSeconds, 's'),

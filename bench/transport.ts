@@ -1,10 +1,11 @@
-// Compares the CPG transport with a C program on libcpg.
+// Compares our transport for CPG, Corosync's group messaging, with a C program that calls libcpg directly. It
+// measures throughput and round trips at several message sizes, and the CPU usage of an idle channel.
 
 import { readFileSync } from 'node:fs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
-import { type CompiledPeer, compilePeer, packageVersion, run } from './support/compile.ts'
+import { type CompiledPeer, compilePeer, packageVersion, runTool } from './support/compile.ts'
 import { row } from './support/figures.ts'
 import { schedulingClass, sourceCommand } from './support/line-program.ts'
 import {
@@ -25,111 +26,129 @@ const loads: readonly Load[] = [
   { bytes: 16_384, window: 64 },
   { bytes: 262_144, window: 4 },
 ]
+
 const efforts: Efforts<Effort> = {
   thorough: { trials: 9, warmUpMs: 2000, throughputMs: 1500, roundTripMs: 1000 },
   quick: { trials: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 },
   smoke: { trials: 1, warmUpMs: 50, throughputMs: 50, roundTripMs: 50 },
 }
+
 /**
  * Messages of at least this size are never packed, so they are not measured again with packing turned off.
  */
 const unpackedBytesMin = 16 * 1024
+
 /**
- * About 8 s and 17 s after a program starts, V8 collects garbage for 30 to 100 ms. The measurement avoids
- * this.
+ * The warm-ups avoid the garbage collections of 30 to 100 ms that V8 runs about 8 s and 17 s after startup.
  */
-const idleWarmUpMs = { thorough: 20_000, quick: 11_000, smoke: 0 }
-const idleMs = { thorough: 20_000, quick: 5000, smoke: 100 }
+const idleEfforts: Efforts<{ readonly warmUpMs: number; readonly measureMs: number }> = {
+  thorough: { warmUpMs: 20_000, measureMs: 20_000 },
+  quick: { warmUpMs: 11_000, measureMs: 5000 },
+  smoke: { warmUpMs: 0, measureMs: 100 },
+}
+const idleTimeoutMarginMs = 20_000
+
+const peerSource = new URL('transport/peer.ts', import.meta.url)
+const idleSource = new URL('transport/idle.ts', import.meta.url)
 
 export const bench: Bench = {
   description: 'CPG transport: throughput and round trip against a C program on libcpg; CPU when idle',
   needsCluster: true,
+
   async run(context) {
     const compiled = compilePeer(temporaryFolder('bench'), context.progress)
+
     context.progress('Starting three nodes ...')
     await using cluster = await CorosyncCluster.start({ nodes: 3 })
-    const idle = await idleRow(cluster, context)
-    const contestants = await start(cluster, compiled)
-    const rows = await compare(contestants, context)
-    await Promise.all(Object.values(contestants).map((peers) => peers.end()))
-    return { rows: [...rows, idle], versions: versions(compiled) }
+    const idleRow = await measureIdleCpu(cluster, context)
+
+    const contestants = await startContestants(cluster, compiled)
+    const loadRows = await measureLoads(contestants, context)
+    await Promise.all(Object.values(contestants).map((peers) => peers.stop()))
+
+    return { rows: [...loadRows, idleRow], versions: readVersions(compiled) }
   },
 }
 
-const nodePeer = new URL('transport/peer.ts', import.meta.url)
-
-async function start(cluster: CorosyncCluster, compiled: CompiledPeer | undefined): Promise<Contestants> {
-  const node = await Peers.start(cluster.nodes, sourceCommand(nodePeer, 'node'))
-  const unpacked = await Peers.start(cluster.nodes, sourceCommand(nodePeer, 'unpacked', '0'))
+async function startContestants(
+  cluster: CorosyncCluster,
+  compiled: CompiledPeer | undefined,
+): Promise<Contestants> {
+  const node = await Peers.start(cluster.nodes, sourceCommand(peerSource, 'node'))
+  const unpacked = await Peers.start(cluster.nodes, sourceCommand(peerSource, 'unpacked', '0'))
   if (compiled === undefined) return { node, unpacked }
-  return { node, unpacked, c: await Peers.start(cluster.nodes, [compiled.program, 'c']) }
+
+  return { node, unpacked, c: await Peers.start(cluster.nodes, [compiled.binary, 'c']) }
 }
 
-async function idleRow(cluster: CorosyncCluster, context: BenchContext): Promise<Row> {
-  const { effort } = context
-  const warmUpMs = idleWarmUpMs[effort]
-  const ms = idleMs[effort]
-  context.progress(`One idle channel, for ${(warmUpMs + ms) / 1000} s ...`)
-  const [program, ...args] = sourceCommand(new URL('transport/idle.ts', import.meta.url))
-  const options = { timeoutMs: warmUpMs + ms + 20_000 }
-  const { code, stdout, stderr } = await cluster
-    .node(1)
-    .exec(program, [...args, String(warmUpMs), String(ms)], options)
+async function measureIdleCpu(cluster: CorosyncCluster, { effort, progress }: BenchContext): Promise<Row> {
+  const { warmUpMs, measureMs } = idleEfforts[effort]
+  progress(`One idle channel, for ${(warmUpMs + measureMs) / 1000} s ...`)
+
+  const [executable, ...args] = sourceCommand(idleSource, String(warmUpMs), String(measureMs))
+  const timeoutMs = warmUpMs + measureMs + idleTimeoutMarginMs
+  const { code, stdout, stderr } = await cluster.node(1).exec(executable, args, { timeoutMs })
   if (code !== 0) throw new Error(`The idle channel failed: ${stderr}`)
+
   return row('idle_cpu_percent', Number(stdout), '%')
 }
 
-async function compare(contestants: Contestants, context: BenchContext): Promise<Row[]> {
+async function measureLoads(contestants: Contestants, context: BenchContext): Promise<Row[]> {
   const effort = efforts[context.effort]
   const { unpacked: _, ...withoutUnpacked } = contestants
   const rows: Row[] = []
+
   for (const load of loads) {
     const { bytes } = load
+    const canBePacked = bytes < unpackedBytesMin
+
     context.progress(`${bytes} bytes: throughput, ${effort.trials} trials ...`)
-    const all = bytes < unpackedBytesMin ? contestants : withoutUnpacked
-    rows.push(...throughputRows(bytes, await compareThroughput(all, load, effort)))
+    const throughputs = await compareThroughput(canBePacked ? contestants : withoutUnpacked, load, effort)
+    rows.push(...throughputs.flatMap((result) => buildThroughputRows(bytes, result)))
+
     context.progress(`${bytes} bytes: round trips, ${effort.trials} trials ...`)
-    rows.push(...roundTripRows(bytes, await compareRoundTrips(withoutUnpacked, bytes, effort)))
+    const roundTrips = await compareRoundTrips(withoutUnpacked, bytes, effort)
+    rows.push(...roundTrips.flatMap((result) => buildRoundTripRows(bytes, result)))
   }
+
   return rows
 }
 
-/** Returns for example `throughput_unpacked_ratio_64`, or `throughput_ratio_64` for the kind `node`. */
-const ratioName = (what: string, kind: Kind, bytes: number): string =>
-  kind === 'node' ? `${what}_ratio_${bytes}` : `${what}_${kind}_ratio_${bytes}`
+function buildThroughputRows(bytes: number, { kind, value, ratioToC }: Result<number>): Row[] {
+  const rows = [
+    row(`throughput_${kind}_${bytes}`, value, 'msg/s', 'higher'),
+    row(`throughput_${kind}_${bytes}_mb`, (value * bytes) / 1e6, 'MB/s', 'higher'),
+  ]
+  if (ratioToC === undefined || kind === 'c') return rows
 
-function throughputRows(bytes: number, results: readonly Result<number>[]): Row[] {
-  return results.flatMap(({ kind, figure, ratio }) => [
-    ...ratioRow(ratioName('throughput', kind, bytes), kind, ratio, 'higher'),
-    row(`throughput_${kind}_${bytes}`, figure, 'msg/s', 'higher'),
-    row(`throughput_${kind}_${bytes}_mb`, (figure * bytes) / 1e6, 'MB/s', 'higher'),
-  ])
+  return [row(ratioName('throughput', kind, bytes), ratioToC, '×', 'higher'), ...rows]
 }
 
-function roundTripRows(bytes: number, results: readonly Result<RoundTrips>[]): Row[] {
-  return results.flatMap(({ kind, figure, ratio }) => [
-    ...ratioRow(ratioName('rtt_p50', kind, bytes), kind, ratio, 'lower'),
-    row(`rtt_p50_${kind}_${bytes}_us`, figure.p50, 'µs'),
-    row(`rtt_p99_${kind}_${bytes}_us`, figure.p99, 'µs'),
-  ])
+function buildRoundTripRows(bytes: number, { kind, value, ratioToC }: Result<RoundTrips>): Row[] {
+  const rows = [
+    row(`rtt_p50_${kind}_${bytes}_us`, value.p50Us, 'µs'),
+    row(`rtt_p99_${kind}_${bytes}_us`, value.p99Us, 'µs'),
+  ]
+  if (ratioToC === undefined || kind === 'c') return rows
+
+  return [row(ratioName('rtt_p50', kind, bytes), ratioToC, '×'), ...rows]
 }
 
-/**
- * Returns a row that compares a figure with the C program's. Returns none for the C program, or if it did not
- * run.
- */
-function ratioRow(name: string, kind: Kind, ratio: number | undefined, better: Row['better']): Row[] {
-  return ratio === undefined || kind === 'c' ? [] : [row(name, ratio, '×', better)]
+/** Returns a name such as `throughput_unpacked_ratio_64`. The default kind, `node`, is left out. */
+function ratioName(metric: string, kind: Kind, bytes: number): string {
+  return kind === 'node' ? `${metric}_ratio_${bytes}` : `${metric}_${kind}_ratio_${bytes}`
 }
 
-function versions(compiled: CompiledPeer | undefined): BenchResult['versions'] {
-  const ffi = new URL('../packages/corosync-ffi/package.json', import.meta.url)
-  const { dependencies } = JSON.parse(readFileSync(ffi, 'utf8')) as { dependencies: { koffi: string } }
+function readVersions(compiled: CompiledPeer | undefined): BenchResult['versions'] {
+  const ffiManifest = readFileSync(new URL('../packages/corosync-ffi/package.json', import.meta.url), 'utf8')
+  const { dependencies } = JSON.parse(ffiManifest) as { dependencies: { koffi: string } }
+  const corosyncBanner = runTool('corosync', '-v') ?? ''
+
   return {
-    corosync: /version '(.+)'/.exec(run('corosync', '-v') ?? '')?.[1] ?? 'unknown',
+    corosync: /version '(.+)'/.exec(corosyncBanner)?.[1] ?? 'unknown',
     libcpg: packageVersion('libcpg4'),
     koffi: dependencies.koffi,
-    gcc: compiled?.gcc ?? 'none',
+    gcc: compiled?.gccVersion ?? 'none',
     scheduling: schedulingClass,
   }
 }

@@ -1,77 +1,121 @@
-// Measures how long a rolling upgrade pauses a group, if `migrate` reshapes each row of an indexed table.
+// Measures how long a rolling upgrade pauses a group when `migrate` reshapes every row of an indexed table.
 // docs/core/versions.md has the results.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
-import { patientTokenMs } from './support/bench-cluster.ts'
-import { diskFolder } from './support/disk-folder.ts'
+import { relaxedTokenMs } from './support/bench-cluster.ts'
+import { createDiskFolder } from './support/disk-folder.ts'
 import { row } from './support/figures.ts'
-import { LineProgram, sourceCommand } from './support/line-program.ts'
-import type { Observed } from './upgrade/member.ts'
+import { LineProgram, normalPriority, sourceCommand } from './support/line-program.ts'
+import type { WriterStats } from './upgrade/member.ts'
 
-const rowCounts: Efforts<readonly number[]> = {
+const tableSizes: Efforts<readonly number[]> = {
   thorough: [200_000, 1_000_000],
   quick: [200_000],
   smoke: [2000],
 }
 const nodeids = [1, 2, 3]
+
 /** A command that takes longer than this counts as a pause. */
 const pauseMsMin = 500
-/** Time for which the client continues after each restart, so that it also sees late pauses. */
+
+/** How long the writer keeps going after each restart, so that it also sees late pauses. */
 const afterRestartMs = 2000
+
+const memberSource = new URL('upgrade/member.ts', import.meta.url)
 
 export const bench: Bench = {
   description: 'the pause of a rolling upgrade that migrates a large table, on three real nodes',
   needsCluster: true,
+
   async run(context) {
     const rows: Row[] = []
-    for (const count of rowCounts[context.effort]) rows.push(...(await upgrade(count, context)))
+    for (const tableSize of tableSizes[context.effort]) {
+      const steps = await measureRollingUpgrade(tableSize, context)
+      rows.push(...buildRows(tableSize, steps))
+    }
     return { rows, versions: {} }
   },
 }
 
-async function upgrade(count: number, { progress }: BenchContext): Promise<Row[]> {
-  progress(`Filling a table with ${count} rows ...`)
-  await using cluster = await CorosyncCluster.start({ nodes: nodeids.length, tokenMs: patientTokenMs })
-  const folder = diskFolder()
-  const members = new Map<number, LineProgram>()
-  const member = (nodeid: number) => members.get(nodeid) as LineProgram
-  const start = (nodeid: number, version: number): Promise<string> => {
-    const program = new URL('upgrade/member.ts', import.meta.url)
-    const command = sourceCommand(program, join(folder, `${nodeid}`), `${version}`)
-    // With real-time priority, the migrations would starve the daemons.
-    members.set(nodeid, new LineProgram(cluster.node(nodeid), command, []))
-    return member(nodeid).respond()
+/** The replica processes, one per node. A node keeps its data directory when it is restarted. */
+class Group {
+  readonly #cluster: CorosyncCluster
+  readonly #folder = createDiskFolder()
+  readonly #members = new Map<number, LineProgram>()
+
+  constructor(cluster: CorosyncCluster) {
+    this.#cluster = cluster
   }
-  await Promise.all(nodeids.map((nodeid) => start(nodeid, 1)))
-  await member(1).call(`fill ${count}`)
-  const steps: Observed[] = []
+
+  async start(nodeid: number, { version }: { readonly version: number }): Promise<void> {
+    const commandLine = sourceCommand(memberSource, join(this.#folder, `${nodeid}`), `${version}`)
+
+    // With real-time priority, the migrations would starve the Corosync daemons.
+    const member = await LineProgram.start(this.#cluster.node(nodeid), commandLine, normalPriority)
+    this.#members.set(nodeid, member)
+  }
+
+  member(nodeid: number): LineProgram {
+    return this.#members.get(nodeid) as LineProgram
+  }
+}
+
+/** Upgrades a new group one node at a time, and returns the measurements from each step. */
+async function measureRollingUpgrade(tableSize: number, { progress }: BenchContext): Promise<WriterStats[]> {
+  progress(`Filling a table with ${tableSize} rows ...`)
+  await using cluster = await CorosyncCluster.start({ nodes: nodeids.length, tokenMs: relaxedTokenMs })
+  const group = new Group(cluster)
+  await Promise.all(nodeids.map((nodeid) => group.start(nodeid, { version: 1 })))
+  await group.member(1).call(`fill ${tableSize}`)
+
+  const steps: WriterStats[] = []
   for (const nodeid of nodeids) {
     progress(`Upgrading node ${nodeid} ...`)
-    const client = member((nodeid % nodeids.length) + 1)
-    await client.call('start')
-    await member(nodeid).end()
-    await start(nodeid, 2)
-    // The switch follows some rounds after the last restart. Without this wait, the client could miss its
-    // pause.
-    if (nodeid === nodeids.at(-1)) await client.call('untilSwitched')
-    await sleep(afterRestartMs)
-    steps.push(await client.call<Observed>('stop'))
+    steps.push(await upgradeNode(group, nodeid))
   }
+
+  await checkTableSizes(group, tableSize)
+  await Promise.all(nodeids.map((nodeid) => group.member(nodeid).stop()))
+  return steps
+}
+
+/** Restarts a node with the new version, while the next node keeps writing. */
+async function upgradeNode(group: Group, nodeid: number): Promise<WriterStats> {
+  const writer = group.member((nodeid % nodeids.length) + 1)
+  await writer.call('start')
+
+  await group.member(nodeid).stop()
+  await group.start(nodeid, { version: 2 })
+
+  // The group only switches versions a few rounds after the last restart, and the writer must not miss that
+  // pause.
+  if (nodeid === nodeids.at(-1)) await writer.call('untilSwitched')
+  await sleep(afterRestartMs)
+
+  return writer.call('stop')
+}
+
+async function checkTableSizes(group: Group, expected: number): Promise<void> {
   for (const nodeid of nodeids) {
-    const found = await member(nodeid).call<number>('rows')
-    if (found !== count) {
-      throw new Error(`Node ${nodeid} has ${found} rows after the upgrade, and not ${count}`)
+    const actual = await group.member(nodeid).call<number>('rows')
+    if (actual !== expected) {
+      throw new Error(`Node ${nodeid} has ${actual} rows after the upgrade (expected ${expected})`)
     }
   }
-  await Promise.all(nodeids.map((nodeid) => member(nodeid).end()))
-  const latenciesMs = steps.flatMap((step) => step.latenciesMs).sort((a, b) => b - a)
+}
+
+function buildRows(tableSize: number, steps: readonly WriterStats[]): Row[] {
+  const longestFirstMs = steps.flatMap((step) => step.latenciesMs).sort((a, b) => b - a)
+  const pauses = longestFirstMs.filter((latencyMs) => latencyMs > pauseMsMin)
+  const lastStep = steps.at(-1) as WriterStats
+
   return [
-    row(`pauses_${count}`, latenciesMs.filter((ms) => ms > pauseMsMin).length, 'pauses'),
-    row(`longest_pause_${count}_ms`, latenciesMs[0] as number, 'ms'),
-    row(`second_longest_pause_${count}_ms`, latenciesMs[1] as number, 'ms'),
-    row(`epochs_at_last_node_${count}`, (steps.at(-1) as Observed).epochs, 'epochs'),
+    row(`pauses_${tableSize}`, pauses.length, 'pauses'),
+    row(`longest_pause_${tableSize}_ms`, longestFirstMs[0] as number, 'ms'),
+    row(`second_longest_pause_${tableSize}_ms`, longestFirstMs[1] as number, 'ms'),
+    row(`epochs_at_last_node_${tableSize}`, lastStep.epochs, 'epochs'),
   ]
 }

@@ -1,31 +1,40 @@
-// The client of bank.ts, with the same commands as go-client/. Arguments: the URL of a node, and an access
-// token.
+// The process that puts load on the service in bank.ts. It accepts the same bank commands as go-client/.
+//
+// Usage: bank-client.ts NODE_URL ACCESS_TOKEN
 
 import { connect } from '@quorate/client'
-import { measureCalls } from '../support/callers.ts'
+import { type CallStats, measureCalls } from '../support/callers.ts'
 import { eventually } from '../support/eventually.ts'
 import { serveCommands } from '../support/line-program.ts'
 import type { service } from './bank.ts'
-import { driveBank, transfer } from './bank-load.ts'
+import { createBankCommands, transfer } from './bank-load.ts'
+
+type BankClient = ReturnType<typeof openClient>
 
 const [url = '', token] = process.argv.slice(2)
-const open = () => connect<typeof service>(url, { token })
-const bank = open()
 
-await eventually('the service', () => bank.query.balance('0'))
+function openClient() {
+  return connect<typeof service>(url, { token })
+}
+
+/** Gives each caller its own client and connection, so that calls cannot be batched into one frame. */
+async function measureSeparateClients(callers = 1, durationMs = 1000): Promise<CallStats> {
+  // A first transfer opens each connection before the measurement starts.
+  const clients = Array.from({ length: callers }, openClient)
+  await Promise.all(clients.map(({ submit }) => transfer(submit)))
+
+  const transferAs = (caller: number) => transfer((clients[caller] as BankClient).submit)
+  const stats = await measureCalls(transferAs, callers, durationMs)
+
+  await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()))
+  return stats
+}
+
+const sharedClient = openClient()
+await eventually('the service', () => sharedClient.query.balance('0'))
+
 await serveCommands({
-  ...driveBank(bank.submit, bank.query.balance),
-  /** Each caller has its own client and connection, so no calls share a frame. */
-  async transferApart(callers = 1, milliseconds = 1000) {
-    const clients = Array.from({ length: callers }, open)
-    await Promise.all(clients.map(({ submit }) => transfer(submit))) // Opens the connections.
-    const measured = await measureCalls(
-      (caller) => transfer((clients[caller] as typeof bank).submit),
-      callers,
-      milliseconds,
-    )
-    await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()))
-    return measured
-  },
+  ...createBankCommands(sharedClient.submit, sharedClient.query.balance),
+  transferApart: measureSeparateClients,
 })
 process.exit()

@@ -1,4 +1,6 @@
-// The counter and the transfers, through a client or a replica.
+// The two bank workloads: incrementing a single counter, and transferring between random accounts. They run
+// against either a client or an embedded replica, and track every confirmed change so that the balances can
+// be verified afterwards.
 
 import { measureCalls } from '../support/callers.ts'
 import type { Commands } from '../support/line-program.ts'
@@ -8,34 +10,44 @@ interface Bank {
   transfer(input: { from: string; to: string }): Promise<unknown>
 }
 
-const accounts = 1000
-const counter = 1000
-/** Sum of the confirmed changes of each account. */
-const confirmed = new Array<number>(accounts + 1).fill(0)
-const random = (below: number): number => Math.floor(Math.random() * below)
+const accountCount = 1000
 
-function confirm(account: number, amount: number): void {
-  confirmed[account] = (confirmed[account] as number) + amount
+/** The counter is one extra account, which transfers never touch. */
+const counterAccount = accountCount
+
+const expectedBalances = new Array<number>(accountCount + 1).fill(0)
+
+export function createBankCommands(bank: Bank, readBalance: (account: string) => Promise<number>): Commands {
+  return {
+    counter: (callers = 1, durationMs = 1000) => measureCalls(() => increment(bank), callers, durationMs),
+    transfer: (callers = 1, durationMs = 1000) => measureCalls(() => transfer(bank), callers, durationMs),
+
+    async countWrong() {
+      const balances = await Promise.all(expectedBalances.map((_, account) => readBalance(`${account}`)))
+      return balances.filter((balance, account) => balance !== expectedBalances[account]).length
+    },
+  }
 }
 
 async function increment(bank: Bank): Promise<void> {
-  await bank.increment(`${counter}`)
-  confirm(counter, 1)
+  await bank.increment(`${counterAccount}`)
+  recordChange(counterAccount, 1)
 }
 
+/** Moves one unit between two different random accounts. */
 export async function transfer(bank: Bank): Promise<void> {
-  const from = random(accounts)
-  const to = (from + 1 + random(accounts - 1)) % accounts
+  const from = randomBelow(accountCount)
+  const to = (from + 1 + randomBelow(accountCount - 1)) % accountCount
+
   await bank.transfer({ from: `${from}`, to: `${to}` })
-  confirm(from, -1)
-  confirm(to, 1)
+  recordChange(from, -1)
+  recordChange(to, 1)
 }
 
-export const driveBank = (bank: Bank, readBalance: (account: string) => Promise<number>): Commands => ({
-  counter: (callers = 1, milliseconds = 1000) => measureCalls(() => increment(bank), callers, milliseconds),
-  transfer: (callers = 1, milliseconds = 1000) => measureCalls(() => transfer(bank), callers, milliseconds),
-  async countWrong() {
-    const balances = await Promise.all(confirmed.map((_, account) => readBalance(`${account}`)))
-    return balances.filter((balance, account) => balance !== confirmed[account]).length
-  },
-})
+function recordChange(account: number, amount: number): void {
+  expectedBalances[account] = (expectedBalances[account] as number) + amount
+}
+
+function randomBelow(limit: number): number {
+  return Math.floor(Math.random() * limit)
+}

@@ -1,27 +1,36 @@
-// The machine of the counter and the transfers. Only embedded.ts uses its `values`.
+// The state machine behind the counter and transfer workloads. It also has a plain key-value table, `values`,
+// which only embedded.ts uses.
 
 import { defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'
 
-export const account = z.string().max(10)
-
-function add(balances: Table<number>, account: string, amount: number): number {
-  const balance = (balances.get(account) ?? 0) + amount
-  balances.set(account, balance)
-  return balance
-}
+export const accountSchema = z.string().max(10)
 
 export const machine = defineMachine({
   name: 'bank',
   version: 1,
   initial: () => ({ balances: new Table<number>(), values: new Table<string>() }),
-  inputs: { increment: account, transfer: z.object({ from: account, to: account }) },
+  inputs: {
+    increment: accountSchema,
+    transfer: z.object({ from: accountSchema, to: accountSchema }),
+  },
   reducers: {
-    increment: ({ balances }, account) => add(balances, account, 1),
-    put: ({ values }, { key, value }: { key: string; value: string }) => void values.set(key, value),
+    increment: ({ balances }, account) => addToBalance(balances, account, 1),
+
+    put({ values }, { key, value }: { key: string; value: string }) {
+      values.set(key, value)
+    },
+
     transfer({ balances }, { from, to }) {
-      add(balances, to, 1)
-      return add(balances, from, -1)
+      addToBalance(balances, to, 1)
+      return addToBalance(balances, from, -1)
     },
   },
 })
+
+/** Returns the new balance. Accounts start at zero, and may be overdrawn. */
+function addToBalance(balances: Table<number>, account: string, amount: number): number {
+  const balance = (balances.get(account) ?? 0) + amount
+  balances.set(account, balance)
+  return balance
+}

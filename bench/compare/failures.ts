@@ -1,97 +1,134 @@
-// Measures fail-over, catching up and restarts when a node is killed. Each system is newly started for each
-// trial.
+// Measures how quickly each system recovers when a node is killed: failover, catch-up and restart. Every
+// trial starts with a fresh installation.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Row } from '../../scripts/bench/bench.ts'
-import { figure, ratio } from '../support/figures.ts'
+import { medianRow, ratioRow } from '../support/figures.ts'
 import { etcd } from '../support/servers/etcd.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'
 import { Installation } from './installation.ts'
 import type { Run } from './run.ts'
-import type { SystemName } from './workloads.ts'
+import { systemEntries } from './workloads.ts'
 
-/** Returns the rows that compare catching up with and without the direct channel. */
+interface RecoveryTimes {
+  /** Time from killing the leader until another node accepts a write. */
+  readonly failoverS: number
+
+  /** Time from restarting the killed node until it serves the writes that it missed. */
+  readonly catchUpS: number
+}
+
+/** Times from restarting a server until it serves a read, before and after a period of heavy load. */
+interface RestartTimes {
+  readonly emptyS: number
+  readonly busyS: number
+}
+
+/**
+ * Adds each system's recovery times to `run.results`. Returns extra rows that show how long Quorate takes to
+ * catch up through Corosync's ring alone, when the direct channel between its nodes is blocked.
+ */
 export async function measureFailures(run: Run): Promise<Row[]> {
   const { shipped, effort, results, progress } = run
-  const ringS: number[] = []
+  const ringCatchUpS: number[] = []
+
   for (let trial = 1; trial <= effort.slowTrials; trial++) {
     progress(`Killing nodes, trial ${trial} of ${effort.slowTrials} ...`)
-    ringS.push((await killLeader(run, shipped, { blocksDirect: true })).catch_up_s)
-    for (const [name, system] of Object.entries({ client: shipped, etcd, zookeeper })) {
-      for (const [result, seconds] of Object.entries(await killLeader(run, system))) {
-        results.add(name as SystemName, result, seconds)
-      }
+    const ringOnly = await measureLeaderCrash(run, shipped, { blocksDirectChannel: true })
+    ringCatchUpS.push(ringOnly.catchUpS)
+
+    for (const [name, system] of systemEntries<ServerSystem>({ client: shipped, etcd, zookeeper })) {
+      const { failoverS, catchUpS } = await measureLeaderCrash(run, system)
+      results.add(name, 'fail_over_s', failoverS)
+      results.add(name, 'catch_up_s', catchUpS)
     }
   }
+
   return [
-    figure('ring_catch_up_s', ringS, 's'),
-    ratio('client_catch_up_vs_ring', results.get('client', 'catch_up_s'), ringS),
+    medianRow('ring_catch_up_s', ringCatchUpS, 's'),
+    ratioRow('client_catch_up_vs_ring', results.get('client', 'catch_up_s'), ringCatchUpS),
   ]
 }
 
-async function killLeader({ effort, ...run }: Run, system: ServerSystem, { blocksDirect = false } = {}) {
-  const folder = join(run.folder, 'failures')
-  rmSync(folder, { recursive: true, force: true })
-  await using installation = await Installation.start(system, folder)
+async function measureLeaderCrash(
+  { effort, folder }: Run,
+  system: ServerSystem,
+  { blocksDirectChannel = false } = {},
+): Promise<RecoveryTimes> {
+  await using installation = await startFresh(system, join(folder, 'failures'))
   const { cluster, client } = installation
   const leader = cluster.node(await client.call<number>('leader'))
-  const others = cluster.servers.filter((node) => node !== leader).map(({ id }) => id)
-  const fail_over_s = await countSeconds(
-    installation.kill(leader),
-    client.call(`untilRecovered ${others.join(' ')}`),
-  )
-  await client.call(`fill ${others[0]} ${effort.missedMb}`)
-  if (blocksDirect) await cluster.impair({ traffic: 'direct', lossRatio: 1 })
+  const survivorIds = cluster.servers.filter((node) => node !== leader).map(({ id }) => id)
+
+  const killed = installation.kill(leader)
+  const recovered = client.call(`untilRecovered ${survivorIds.join(' ')}`)
+  const [failoverS] = await Promise.all([secondsUntil(recovered), killed])
+
+  await client.call(`fill ${survivorIds[0]} ${effort.missedMb}`)
+  if (blocksDirectChannel) await cluster.impair({ traffic: 'direct', lossRatio: 1 })
+
   const upToDate = client.call(`untilUpToDate ${leader.id} ${effort.missedMb}`)
-  return { fail_over_s, catch_up_s: await countSeconds(installation.restart(leader), upToDate) }
+  const restarted = installation.restart(leader)
+  const [catchUpS] = await Promise.all([secondsUntil(upToDate), restarted])
+
+  return { failoverS, catchUpS }
 }
 
-/** Returns the row that compares a restart after load with that of an empty server. */
+/**
+ * Adds each system's restart times to `run.results`. Returns an extra row that compares Quorate's two times.
+ */
 export async function measureRestarts(run: Run): Promise<Row[]> {
   const { shipped, effort, results, progress } = run
+
   for (let trial = 1; trial <= effort.slowTrials; trial++) {
     progress(`Restarting servers, trial ${trial} of ${effort.slowTrials} ...`)
-    for (const [name, system] of Object.entries({ client: shipped, etcd })) {
-      for (const [result, seconds] of Object.entries(await restartFollower(run, system))) {
-        results.add(name as SystemName, result, seconds)
-      }
+    for (const [name, system] of systemEntries<ServerSystem>({ client: shipped, etcd })) {
+      const { emptyS, busyS } = await measureFollowerRestarts(run, system)
+      results.add(name, 'restart_empty_s', emptyS)
+      results.add(name, 'restart_busy_s', busyS)
     }
   }
-  return [
-    ratio(
-      'client_restart_busy_vs_empty',
-      results.get('client', 'restart_busy_s'),
-      results.get('client', 'restart_empty_s'),
-    ),
-  ]
+
+  const busyTrials = results.get('client', 'restart_busy_s')
+  const emptyTrials = results.get('client', 'restart_empty_s')
+  return [ratioRow('client_restart_busy_vs_empty', busyTrials, emptyTrials)]
 }
 
-/** Corosync keeps running, as it does in a rolling upgrade. */
-async function restartFollower({ effort, ...run }: Run, system: ServerSystem) {
-  const folder = join(run.folder, 'restarts')
+async function measureFollowerRestarts({ effort, folder }: Run, system: ServerSystem): Promise<RestartTimes> {
+  await using installation = await startFresh(system, join(folder, 'restarts'))
+  const leaderId = await installation.client.call<number>('leader')
+
+  const emptyS = await timeFollowerRestart(installation, leaderId)
+  await installation.client.call(`write 64 ${effort.busyMs}`)
+  const busyS = await timeFollowerRestart(installation, leaderId)
+
+  return { emptyS, busyS }
+}
+
+/** Restarts only the server. Corosync keeps running, as it does in a rolling upgrade. */
+async function timeFollowerRestart(
+  { cluster, client, servers }: Installation,
+  leaderId: number,
+): Promise<number> {
+  const follower = cluster.node(leaderId === 3 ? 2 : 3)
+
+  // A fill of 0 MB writes just the marker that `untilUpToDate` waits for.
+  await client.call(`fill ${leaderId} 0`)
+  await servers.kill(follower)
+
+  servers.start([follower])
+  return secondsUntil(client.call(`untilUpToDate ${follower.id} 0`))
+}
+
+function startFresh(system: ServerSystem, folder: string): Promise<Installation> {
   rmSync(folder, { recursive: true, force: true })
-  await using installation = await Installation.start(system, folder)
-  const { cluster, client, servers } = installation
-  const leader = await client.call<number>('leader')
-  const follower = cluster.node(leader === 3 ? 2 : 3)
-  const restart = async (): Promise<number> => {
-    await client.call(`fill ${leader} 0`)
-    await servers.kill(follower)
-    return countSeconds(
-      Promise.resolve(servers.start([follower])),
-      client.call(`untilUpToDate ${follower.id} 0`),
-    )
-  }
-  const restart_empty_s = await restart()
-  await client.call(`write 64 ${effort.busyMs}`)
-  return { restart_empty_s, restart_busy_s: await restart() }
+  return Installation.start(system, folder)
 }
 
-/** Returns the time from now until `effect` has finished. */
-async function countSeconds(cause: Promise<unknown>, effect: Promise<unknown>): Promise<number> {
-  const beginMs = performance.now()
-  const [, endMs] = await Promise.all([cause, effect.then(() => performance.now())])
-  return (endMs - beginMs) / 1000
+async function secondsUntil(event: Promise<unknown>): Promise<number> {
+  const startMs = performance.now()
+  await event
+  return (performance.now() - startMs) / 1000
 }

@@ -1,9 +1,10 @@
-// Builds and starts the client in go-client/. It uses Debian's Go and Debian's sources of etcd's client.
+// Builds and starts the client in go-client/. Both the Go toolchain and etcd's client library come from
+// Debian packages.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { run } from '@quorate/test-support/tools'
-import { LineProgram } from '../support/line-program.ts'
+import { type CommandLine, LineProgram, normalPriority } from '../support/line-program.ts'
 import type { Installation } from './installation.ts'
 import type { Run } from './run.ts'
 
@@ -13,23 +14,21 @@ export const goPackages: readonly string[] = ['golang-go', 'golang-etcd-server-d
 export async function buildGoClient(folder: string): Promise<string> {
   const binary = join(folder, 'go-client')
   const source = fileURLToPath(new URL('go-client', import.meta.url))
-  const variables = ['GO111MODULE=off', 'GOPATH=/usr/share/gocode', 'CGO_ENABLED=0']
-  await run('env', [...variables, '/usr/bin/go', 'build', '-o', binary, '.'], source)
+  const environment = ['GO111MODULE=off', 'GOPATH=/usr/share/gocode', 'CGO_ENABLED=0']
+
+  await run('env', [...environment, '/usr/bin/go', 'build', '-o', binary, '.'], source)
   return binary
 }
 
-export async function startGoClient(
+/** Starts a client that speaks `api` to the cluster's servers, and waits until it is ready. */
+export function startGoClient(
   { goClient }: Run,
   api: 'etcd' | 'restate',
   { cluster, token = '' }: Pick<Installation, 'cluster' | 'token'>,
   port: number,
 ): Promise<LineProgram> {
   const endpoints = cluster.servers.map(({ address }) => `${address}:${port}`)
-  const client = new LineProgram(
-    cluster.client,
-    ['env', `QUORATE_TOKEN=${token}`, goClient, api, ...endpoints],
-    [],
-  )
-  await client.respond()
-  return client
+  const commandLine: CommandLine = ['env', `QUORATE_TOKEN=${token}`, goClient, api, ...endpoints]
+
+  return LineProgram.start(cluster.client, commandLine, normalPriority)
 }

@@ -1,32 +1,39 @@
-// One of the compared systems while it runs: its nodes, its servers and a client. All have the priority that
-// Debian's units give them.
+// An installation is a running instance of one of the compared systems: a cluster, its servers and a client.
+// Every process has the scheduling priority that Debian's systemd units would give it.
 
-import { readFileSync } from 'node:fs'
-import type { ClusterNode } from '@quorate/testkit'
+import type { ClusterNode, CorosyncConf } from '@quorate/testkit'
 import { pingIntervalMs, totemSettings } from 'quorate'
-import { BenchCluster, type BenchClusterOptions } from '../support/bench-cluster.ts'
-import { run } from '../support/compile.ts'
+import { BenchmarkCluster, type BenchmarkClusterOptions } from '../support/bench-cluster.ts'
+import { runTool } from '../support/compile.ts'
 import { eventually } from '../support/eventually.ts'
-import { type LineProgram, readCpuMs } from '../support/line-program.ts'
+import { type LineProgram, normalPriority, readCpuMs } from '../support/line-program.ts'
+import { readResidentBytes } from '../support/replicas/memory-use.ts'
 import { type ServerSystem, Servers } from '../support/servers/servers.ts'
 import { operatorSocket, type Shipped } from './shipped.ts'
 
-const isShipped = (system: ServerSystem): system is Shipped => 'program' in system
+const gibibyte = 2 ** 30
 
-interface InstallationOptions extends Pick<BenchClusterOptions, 'servers' | 'realtime'> {
-  /** Settings that replace those of `quorate cluster init`. */
+/** A node that serves no callers, because they use node 1. */
+const followerId = 2
+
+/** The CPU affinity mask that selects only the first core. */
+const firstCoreMask = '1'
+
+interface InstallationOptions extends Pick<BenchmarkClusterOptions, 'servers' | 'realtime'> {
+  /** Overrides for the Corosync settings of `quorate cluster init`. */
   readonly totem?: Partial<typeof totemSettings>
 }
 
 export class Installation {
-  readonly cluster: BenchCluster
+  readonly cluster: BenchmarkCluster
   readonly servers: Servers
   readonly client: LineProgram
+
   /** Access token of the client. Only Quorate needs one. */
   readonly token: string | undefined
 
   private constructor(
-    cluster: BenchCluster,
+    cluster: BenchmarkCluster,
     servers: Servers,
     client: LineProgram,
     token: string | undefined,
@@ -37,35 +44,31 @@ export class Installation {
     this.token = token
   }
 
-  /** Resolves when all servers answer. Quorate's Corosync has the settings of `quorate cluster init`. */
+  /** Starts the system on a new cluster, and waits until all of its servers respond. */
   static async start(
     system: ServerSystem,
     folder: string,
     { totem, ...options }: InstallationOptions = {},
   ): Promise<Installation> {
-    const cluster = await BenchCluster.start({
+    const cluster = await BenchmarkCluster.start({
       ...options,
       corosync: system.name === 'quorate',
       crypto: true,
-      configure(conf) {
-        for (const [key, value] of Object.entries({ ...totemSettings, ...totem })) {
-          conf.set(`totem.${key}`, value)
-        }
-        conf
-          .set('totem.interface.0.linknumber', 0)
-          .set('totem.interface.0.knet_ping_interval', pingIntervalMs)
-        // No system compacts its history during a run, and one client makes all puts.
-        conf.set('quorate.store.bytesPerClientMax', 2 ** 30)
-        conf.set('quorate.limits.stateBytesMax', 2 ** 31)
-      },
+      configure: (conf) => configureCorosync(conf, totem),
     })
+
     try {
-      const servers = new Servers(cluster.servers, system, folder, []).start()
+      const servers = new Servers(cluster.servers, system, folder, normalPriority)
+      servers.start()
+
       const token = isShipped(system) ? await createToken(cluster.node(1), system) : undefined
       const client = await servers.connect(cluster, token)
+
+      // The default client has only waited for a leader, so check that every server accepts writes.
       if (system.connect === undefined) {
         for (const { id } of cluster.servers) await client.call(`untilRecovered ${id}`)
       }
+
       return new Installation(cluster, servers, client, token)
     } catch (error) {
       await cluster[Symbol.asyncDispose]()
@@ -73,41 +76,49 @@ export class Installation {
     }
   }
 
-  /** Processor time that all servers and their Corosync daemons have taken, in ms. */
-  get cpuMs(): number {
-    const pids = this.cluster.servers.flatMap((node) =>
-      [this.servers.pid(node), node.daemon.pid ?? []].flat(),
-    )
-    return pids.reduce((sum, pid) => sum + readCpuMs(pid), 0)
+  /** Returns the CPU time that all servers and their Corosync daemons have used so far. */
+  readTotalCpuMs(): number {
+    let totalMs = 0
+    for (const node of this.cluster.servers) {
+      totalMs += readCpuMs(this.servers.pid(node))
+      if (node.daemon.pid !== undefined) totalMs += readCpuMs(node.daemon.pid)
+    }
+    return totalMs
   }
 
-  /** CPU time of the server on node 2, without its daemon, in ms. */
-  get followerCpuMs(): number {
-    return readCpuMs(this.servers.pid(this.cluster.node(2)))
+  /** Returns the CPU time that one server without callers has used so far, excluding its daemon. */
+  readFollowerCpuMs(): number {
+    return readCpuMs(this.servers.pid(this.cluster.node(followerId)))
   }
 
-  /** Lets all Corosync daemons share the first core. */
+  /** Returns the resident memory of the largest server, excluding its daemon. */
+  readMemoryMb(): number {
+    const sizes = this.cluster.servers.map((node) => readResidentBytes(this.servers.pid(node)))
+    return Math.max(...sizes) / 1e6
+  }
+
+  /** Confines all Corosync daemons to the first core. */
   pinDaemons(): void {
     for (const { daemon } of this.cluster.servers) {
-      run('taskset', '--all-tasks', '--pid', '1', `${daemon.pid}`)
+      runTool('taskset', '--all-tasks', '--pid', firstCoreMask, `${daemon.pid}`)
     }
   }
 
-  /** Resident memory of the largest server, without Corosync. */
-  get memoryMb(): number {
-    const readKibibytes = (node: ClusterNode): number =>
-      Number(/^VmRSS:\s*(\d+)/m.exec(readFileSync(`/proc/${this.servers.pid(node)}/status`, 'utf8'))?.[1])
-    return (Math.max(...this.cluster.servers.map(readKibibytes)) * 1024) / 1e6
-  }
-
-  /** Kills all programs of a node with SIGKILL. */
+  /** Kills a node's server and daemon with SIGKILL. */
   async kill(node: ClusterNode): Promise<void> {
-    await Promise.all([this.servers.kill(node), node.daemon.running && node.daemon.kill()])
+    const exits: Promise<unknown>[] = [this.servers.kill(node)]
+    if (node.daemon.running) exits.push(node.daemon.kill())
+
+    await Promise.all(exits)
   }
 
-  /** Starts the programs of a node in the order of their units. Does not wait until they serve. */
+  /**
+   * Starts a node's daemon and then its server, as systemd would. Does not wait for the server to be ready.
+   */
   async restart(node: ClusterNode): Promise<void> {
-    if (this.token !== undefined) await node.daemon.start()
+    const isQuorate = this.token !== undefined
+    if (isQuorate) await node.daemon.start()
+
     this.servers.start([node])
   }
 
@@ -116,10 +127,32 @@ export class Installation {
   }
 }
 
-const createToken = (node: ClusterNode, { program: cli }: Shipped): Promise<string> =>
-  eventually('an access token', async () => {
-    const args = ['token', 'create', 'bench', '--role', 'client', '--url', `unix:${operatorSocket}`]
-    const { code, stdout, stderr } = await node.exec(cli[0], [...cli.slice(1), ...args])
+function isShipped(system: ServerSystem): system is Shipped {
+  return 'cli' in system
+}
+
+/** Applies the settings that `quorate cluster init` would write, and raises Quorate's size limits. */
+function configureCorosync(conf: CorosyncConf, overrides: InstallationOptions['totem']): void {
+  for (const [key, value] of Object.entries({ ...totemSettings, ...overrides })) {
+    conf.set(`totem.${key}`, value)
+  }
+  conf.set('totem.interface.0.linknumber', 0)
+  conf.set('totem.interface.0.knet_ping_interval', pingIntervalMs)
+
+  // The limits must be high because no system compacts its history during a run, and one client makes all
+  // puts.
+  conf.set('quorate.store.bytesPerClientMax', gibibyte)
+  conf.set('quorate.limits.stateBytesMax', 2 * gibibyte)
+}
+
+/** Creates an access token, retrying while the server starts up. */
+function createToken(node: ClusterNode, { cli }: Shipped): Promise<string> {
+  const [executable, ...cliArgs] = cli
+  const args = [...cliArgs, 'token', 'create', 'bench', '--role', 'client', '--url', `unix:${operatorSocket}`]
+
+  return eventually('an access token', async () => {
+    const { code, stdout, stderr } = await node.exec(executable, args)
     if (code !== 0) throw new Error(stderr)
     return stdout.trim()
   })
+}

@@ -1,12 +1,12 @@
-// Draws the factors relative to etcd, with vega-lite and without a browser. On the logarithmic axis, a win
-// and a loss by the same factor are equally far from the black line.
+// Plots Quorate's results relative to etcd, using Vega-Lite without a browser. The axis is logarithmic, so a
+// win and a loss by the same factor are equally far from the black line that marks a tie.
 
 import * as vega from 'vega'
 import { compile, type TopLevelSpec } from 'vega-lite'
 
 /**
- * The factors of a comparison's trials. They are above 1 if Quorate is better, also where a lower value is
- * better.
+ * How many times better Quorate did than etcd across the trials. Above 1 is a win, for rates and latencies
+ * alike.
  */
 export interface Factor {
   readonly median: number
@@ -14,31 +14,46 @@ export interface Factor {
   readonly high: number
 }
 
-export interface Panel {
-  readonly title: string
-  readonly points: readonly (Factor & { readonly workload: string; readonly system: string })[]
+export interface Point extends Factor {
+  readonly workload: string
+  readonly system: string
 }
 
-const fontSize = 14
+export interface Panel {
+  readonly title: string
+  readonly points: readonly Point[]
+}
 
 interface TextMetrics {
   width(item: { readonly fontSize: number }, text: string): number
 }
 
-// Without a browser, vega assumes 0.8 em for each character. A quarter of the image would be empty. Its types
-// omit this export.
-const textMetrics: TextMetrics = Reflect.get(vega, 'textMetrics')
-textMetrics.width = (item, text) => 0.55 * item.fontSize * text.length
+const fontSize = 14
+const characterWidthEm = 0.55
 
-/** Returns SVG. */
+// Without a browser, Vega assumes that each character is 0.8 em wide, which would leave a quarter of the
+// image empty. `textMetrics` is missing from Vega's type declarations.
+const textMetrics: TextMetrics = Reflect.get(vega, 'textMetrics')
+textMetrics.width = (item, text) => characterWidthEm * item.fontSize * text.length
+
+/** Renders the panels one below the other, and returns the image as SVG. */
 export function plot(panels: readonly Panel[]): Promise<string> {
-  const points = panels.flatMap((panel) => panel.points)
-  const domain = [Math.min(...points.map(({ low }) => low)), Math.max(...points.map(({ high }) => high))]
+  const { spec } = compile(buildSpec(panels))
+  const view = new vega.View(vega.parse(spec), { renderer: 'none' })
+  return view.toSVG()
+}
+
+/** Each point is drawn as a line for its range and a symbol for its median. */
+function buildLayers(points: readonly Point[]) {
+  const lowest = Math.min(...points.map(({ low }) => low))
+  const highest = Math.max(...points.map(({ high }) => high))
+
   const series = {
     field: 'system',
     type: 'nominal',
     scale: { domain: [...new Set(points.map(({ system }) => system))] },
   } as const
+
   const y = {
     field: 'workload',
     type: 'nominal',
@@ -46,24 +61,32 @@ export function plot(panels: readonly Panel[]): Promise<string> {
     scale: { paddingInner: 0, paddingOuter: 0 },
     axis: { labelLimit: 0, grid: true, tickBand: 'extent' },
   } as const
+
   const x = {
     type: 'quantitative',
-    scale: { type: 'log', domain, nice: false, padding: 10 },
+    scale: { type: 'log', domain: [lowest, highest], nice: false, padding: 10 },
     axis: {
       values: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30],
       labelExpr: "datum.value + '×'",
       gridColor: { condition: { test: 'datum.value == 1', value: 'black' }, value: '#ddd' },
     },
   }
+
   const encoding = { y, yOffset: { ...series, scale: { ...series.scale, padding: 1 } }, color: series }
-  const layer = [
+  return [
     { mark: 'rule', encoding: { ...encoding, x: { ...x, field: 'low' }, x2: { field: 'high' } } },
     {
       mark: { type: 'point', filled: true, size: 70, opacity: 1 },
       encoding: { ...encoding, x: { ...x, field: 'median' }, shape: series },
     },
   ]
-  const spec = {
+}
+
+function buildSpec(panels: readonly Panel[]): TopLevelSpec {
+  // Build the layers from all points, so that every panel has the same scales.
+  const layer = buildLayers(panels.flatMap((panel) => panel.points))
+
+  return {
     background: 'white',
     title: {
       text: 'Quorate relative to etcd: further right is better',
@@ -76,13 +99,12 @@ export function plot(panels: readonly Panel[]): Promise<string> {
       axis: { labelFontSize: fontSize, title: null },
       legend: { labelFontSize: fontSize, orient: 'top', direction: 'vertical', title: null, labelLimit: 0 },
     },
-    vconcat: panels.map(({ title, points: values }) => ({
+    vconcat: panels.map(({ title, points }) => ({
       title,
       width: 400,
       height: { step: 26, for: 'position' },
-      data: { values },
+      data: { values: points },
       layer,
     })),
   } as TopLevelSpec
-  return new vega.View(vega.parse(compile(spec).spec), { renderer: 'none' }).toSVG()
 }

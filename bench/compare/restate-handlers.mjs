@@ -1,11 +1,17 @@
 // The counterpart of bank.ts for Restate: each account is a virtual object.
-// Arguments: the folder with Restate's SDK, and the id of this node.
+//
+// Usage: restate-handlers.mjs SDK_FOLDER NODE_ID
 
 import { createServer } from 'node:http2'
 import { createRequire } from 'node:module'
 
+/** go-client/restate.go registers this port with Restate. */
+const port = 9080
+
+const [sdkFolder, nodeid] = process.argv.slice(2)
+
 process.env.RESTATE_LOGGING = 'ERROR'
-const restate = createRequire(`${process.argv[2]}/`)('@restatedev/restate-sdk')
+const restate = createRequire(`${sdkFolder}/`)('@restatedev/restate-sdk')
 
 async function add(ctx, amount) {
   const balance = ((await ctx.get('balance')) ?? 0) + amount
@@ -17,7 +23,10 @@ const account = restate.object({
   name: 'account',
   handlers: {
     add,
-    node: async () => Number(process.argv[3]),
+
+    // Tells the client which node runs the handlers.
+    node: async () => Number(nodeid),
+
     // Restate has no transaction across objects. This is its cheapest transfer: the credit is applied exactly
     // once, but the caller does not wait for it.
     transfer(ctx, to) {
@@ -27,4 +36,5 @@ const account = restate.object({
   },
 })
 
-createServer(restate.createEndpointHandler({ services: [account] })).listen(9080, () => console.log('ready'))
+const server = createServer(restate.createEndpointHandler({ services: [account] }))
+server.listen(port, () => console.log('ready'))

@@ -1,20 +1,32 @@
+// The settings and state that all parts of the comparison share.
+
 import type { BenchContext } from '../../scripts/bench/bench.ts'
 import type { Results } from './rows.ts'
 import type { Shipped } from './shipped.ts'
 
+/** Determines how often, how long and with how much data the systems are measured. */
 export interface Effort {
+  /** Number of times that each workload is measured. */
   readonly trials: number
-  /** Number of trials that need new servers. */
+
+  /** Number of trials for failures and restarts, which need fresh servers every time. */
   readonly slowTrials: number
-  /** Length of one round of the warm-up. */
+
+  /** Duration of one warm-up round. */
   readonly warmUpMs: number
+
+  /** Duration of one system's measurement in a trial. */
   readonly measureMs: number
-  /** Length of the rest before a workload with `isAfterRest`. */
+
+  /** Idle time before each trial of a workload with `isAfterRest`. */
   readonly restMs: number
-  /** Length of the load before a restart. */
+
+  /** Duration of the load that precedes a restart. */
   readonly busyMs: number
-  /** Keys that are put before the memory is measured. A range needs the first 1,000. */
+
+  /** Number of keys to write before measuring memory. The range workload needs at least 1,000. */
   readonly keys: number
+
   /** Megabytes that are written while a node is down. */
   readonly missedMb: number
 }
@@ -22,10 +34,13 @@ export interface Effort {
 /** One run of the benchmark. */
 export interface Run extends Pick<BenchContext, 'progress' | 'selects'> {
   readonly shipped: Shipped
+
   /** Path of the compiled go-client. */
   readonly goClient: string
-  /** On the disk that is measured. */
+
+  /** A temporary folder on the disk being measured. */
   readonly folder: string
+
   readonly effort: Effort
   readonly results: Results
 }

@@ -1,103 +1,114 @@
-// Builds `quorate` as the Debian package has it: the bundle, the package's Node.js, and the script that
-// starts both.
+// Builds Quorate exactly as the Debian package ships it (the bundle, the package's own Node.js, and the
+// launcher script), and describes the systems that the comparison runs on that build.
 
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildProgram } from '../../scripts/build-deb.ts'
 import { servicePort } from '../support/clients/quorate.ts'
-import { type Command, LineProgram, sourceCommand } from '../support/line-program.ts'
+import { type CommandLine, LineProgram, normalPriority, sourceCommand } from '../support/line-program.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
 
 export interface Shipped extends ServerSystem {
-  /** Replaces /usr/bin/quorate. */
-  readonly program: Command
-  /** The package's Node.js, with its options and the unit's environment. */
-  readonly node: Command
+  /** The equivalent of /usr/bin/quorate. */
+  readonly cli: CommandLine
+
+  /** Runs the package's Node.js with the launcher's options and the systemd unit's environment. */
+  readonly runtime: CommandLine
 }
 
-/** Each node has a /run of its own. */
+/** All nodes can use the same path, because each has its own /run. */
 export const operatorSocket = '/run/operator'
+
+const driverNodeId = 1
+const bankClientSource = new URL('bank-client.ts', import.meta.url)
 
 export async function buildShipped(folder: string): Promise<Shipped> {
   await buildProgram(folder)
-  const home = join(folder, 'build/quorate')
-  const builds = join(folder, 'debian/node/node_modules')
-  symlinkSync(
-    join(builds, readdirSync(builds).find((name) => name.startsWith('node-')) as string),
-    join(home, 'node'),
-  )
-  const script = join(folder, 'debian/bin/quorate')
-  const text = readFileSync(script, 'utf8').replaceAll('/usr/lib/quorate', home)
-  writeFileSync(script, text)
-  const unit = readFileSync(join(folder, 'debian/quorate.service'), 'utf8')
-  const variables = [...unit.matchAll(/^Environment=(.*)$/gm)].flatMap(([, line = '']) => line.split(' '))
-  const node: Command = [
-    'env',
-    ...variables,
-    join(home, 'node/bin/node'),
-    ...(text.match(/(?<= )--\S+/g) ?? []),
-  ]
-  const cli: Command = ['env', ...variables, script]
-  return { name: 'quorate', packages: [], program: cli, node, prepare: serve([...cli, 'serve']) }
+  const installDir = join(folder, 'build/quorate')
+  symlinkSync(findRuntimeDir(folder), join(installDir, 'node'))
+
+  // The package is not really installed, so point its launcher at the build.
+  const launcherPath = join(folder, 'debian/bin/quorate')
+  const launcher = readFileSync(launcherPath, 'utf8').replaceAll('/usr/lib/quorate', installDir)
+  writeFileSync(launcherPath, launcher)
+
+  const environment = readUnitEnvironment(folder)
+  const runtimeOptions = launcher.match(/(?<= )--\S+/g) ?? []
+  const cli: CommandLine = ['env', ...environment, launcherPath]
+  return {
+    name: 'quorate',
+    packages: [],
+    cli,
+    runtime: ['env', ...environment, join(installDir, 'node/bin/node'), ...runtimeOptions],
+    prepare: (_node, _nodes, nodeFolder) => [...cli, 'serve', ...serverOptions(nodeFolder)],
+  }
 }
 
-const serve =
-  (command: Command): ServerSystem['prepare'] =>
-  (_node, _nodes, folder) => [
-    ...command,
-    ...['--host', '0.0.0.0', '--port', `${servicePort}`],
-    ...['--storage', join(folder, 'storage'), '--operator', operatorSocket],
-  ]
+function findRuntimeDir(folder: string): string {
+  const modulesDir = join(folder, 'debian/node/node_modules')
+  const packageName = readdirSync(modulesDir).find((name) => name.startsWith('node-')) as string
+  return join(modulesDir, packageName)
+}
 
-/** The service of bank.ts, on the package's Node.js. */
-export function bank(shipped: Shipped): Shipped {
-  const cli = onShippedNode(shipped, 'bank.ts')
+/** Returns the `NAME=value` assignments in the systemd unit. */
+function readUnitEnvironment(folder: string): string[] {
+  const unit = readFileSync(join(folder, 'debian/quorate.service'), 'utf8')
+  const lines = [...unit.matchAll(/^Environment=(.*)$/gm)]
+  return lines.flatMap(([, assignments = '']) => assignments.split(' '))
+}
+
+function serverOptions(folder: string): string[] {
+  const dataDir = join(folder, 'storage')
+  return ['--host', '0.0.0.0', '--port', `${servicePort}`, '--storage', dataDir, '--operator', operatorSocket]
+}
+
+/** Returns a command line that runs a file from this folder on the package's Node.js. */
+export function shippedCommand(shipped: Shipped, file: string): CommandLine {
+  const [, ...args] = sourceCommand(new URL(file, import.meta.url))
+  return [...shipped.runtime, ...args]
+}
+
+/** Describes the service in bank.ts. */
+export function bankSystem(shipped: Shipped): Shipped {
+  const cli = shippedCommand(shipped, 'bank.ts')
+
   return {
     ...shipped,
-    program: cli,
-    prepare: serve(cli),
-    async connect(cluster, token = '') {
+    cli,
+    prepare: (_node, _nodes, folder) => [...cli, ...serverOptions(folder)],
+    connect(cluster, token = '') {
       const url = `http://${cluster.node(1).address}:${servicePort}`
-      const client = new LineProgram(
-        cluster.client,
-        sourceCommand(new URL('bank-client.ts', import.meta.url), url, token),
-        [],
-      )
-      await client.respond()
-      return client
+      return LineProgram.start(cluster.client, sourceCommand(bankClientSource, url, token), normalPriority)
     },
   }
 }
 
-/** Returns the command that runs a file of this folder on the package's Node.js. */
-export function onShippedNode(shipped: Pick<Shipped, 'node'>, file: string): Command {
-  const [, ...args] = sourceCommand(new URL(file, import.meta.url))
-  return [...shipped.node, ...args]
+/** Describes the application in embedded.ts. */
+export function embeddedSystem(shipped: Shipped): ServerSystem {
+  return selfDrivenSystem(shippedCommand(shipped, 'embedded.ts'))
 }
 
-/** The application of embedded.ts. */
-export const embedded = (shipped: Pick<Shipped, 'node'>): ServerSystem =>
-  withCallersInside(onShippedNode(shipped, 'embedded.ts'))
-
 /**
- * A program whose process on node 1 is also the client. Its arguments are the path of its data, and `driver`
- * there.
+ * Describes an application that has no separate client, because one of its own processes, the driver,
+ * generates the load. The application must accept the arguments `DATA_PATH [driver]`.
  */
-export function withCallersInside(program: Command): ServerSystem {
-  let driver: Command
+export function selfDrivenSystem(application: CommandLine): ServerSystem {
+  // Set by `prepare`, which always runs before `connect`.
+  let driverCommandLine: CommandLine
+
   return {
     name: 'quorate',
     packages: [],
+
     prepare(node, _nodes, folder) {
-      const command: Command = [...program, join(folder, 'storage')]
-      if (node.id !== 1) return command
-      driver = [...command, 'driver']
+      const commandLine: CommandLine = [...application, join(folder, 'storage')]
+      if (node.id !== driverNodeId) return commandLine
+
+      // `connect` starts the driver as the client, so this node's server is only a placeholder.
+      driverCommandLine = [...commandLine, 'driver']
       return ['sleep', 'infinity']
     },
-    async connect(cluster) {
-      const client = new LineProgram(cluster.node(1), driver, [])
-      await client.respond()
-      return client
-    },
+
+    connect: (cluster) => LineProgram.start(cluster.node(driverNodeId), driverCommandLine, normalPriority),
   }
 }

@@ -4,7 +4,7 @@
  * Title of each system in tables and plots. The names of its rows start with its key, as in
  * `etcd_write_1_ms`.
  */
-export const systems = {
+export const systemTitles = {
   client: 'Quorate, own client',
   grpc: 'Quorate, gRPC',
   embedded: 'Quorate, embedded',
@@ -15,118 +15,208 @@ export const systems = {
   restate: 'Restate',
 } as const
 
-export type SystemName = keyof typeof systems
+export type SystemName = keyof typeof systemTitles
+
+export const systemNames = Object.keys(systemTitles) as readonly SystemName[]
+
+/** Like `Object.entries`, but keeps the type of the keys. */
+export function systemEntries<T>(bySystem: Partial<Record<SystemName, T>>): [SystemName, T][] {
+  return Object.entries(bySystem) as [SystemName, T][]
+}
 
 /**
- * Each caller makes one call after the other. A name with `_ms` reports the median latency, and `_per_s` the
- * rate.
+ * A number of concurrent callers, each of which makes one call at a time. The main result has the workload's
+ * name, and is the median latency if that ends in `_ms`, or the throughput if it ends in `_per_s`. Each
+ * `…Result` field adds another result under the given name.
  */
 export interface Workload {
   readonly title: string
-  /** Command of the client processes. */
+
+  /** The command that makes a client process run this workload. */
   readonly command: string
+
   readonly callers: number
   readonly systems: readonly SystemName[]
-  /** Number of calls that start in a second. Default: as many as possible. */
+
+  /** Rate at which calls start. Default: as fast as possible. */
   readonly perSecond?: number
-  /** True if all systems are idle before each trial. */
+
+  /** True if all systems are left idle for a while before each trial. */
   readonly isAfterRest?: boolean
-  /** Name of a further result: the CPU time of all servers for one call. */
-  readonly cpu?: string
-  /**
-   * Name of a further result: the CPU time of one server that has no callers, without Corosync, for one call.
-   */
-  readonly followerCpu?: string
-  /** Name of a further result: the 99th percentile of the latency. */
-  readonly tail?: string
-  /**
-   * Name of a further result. If given, another process offers `backgroundPutsPerSecond`, and this is its
-   * rate.
-   */
-  readonly backgroundPuts?: string
-  /** Delay between the servers, in each direction. */
+
+  /** One-way network delay between the servers. */
   readonly delayMs?: number
+
+  /** Reports the CPU time per call of all servers together. */
+  readonly cpuResult?: string
+
+  /** Reports the CPU time per call of one server that has no callers, excluding Corosync. */
+  readonly followerCpuResult?: string
+
+  /** Reports the 99th percentile of the latency. */
+  readonly p99Result?: string
+
+  /** Makes a second client attempt `backgroundPutsPerSecond`, and reports the rate that it achieves. */
+  readonly backgroundResult?: string
 }
 
 export type Workloads = Readonly<Record<string, Workload>>
 
 export const backgroundPutsPerSecond = 1000
 
-const pair = ['client', 'etcd'] as const
-const withEmbedded = [...pair, 'embedded'] as const
-const frameworks = ['etcd', 'client', 'embedded', 'restate'] as const
-const interfaces = [...pair, 'grpc'] as const
-const stores = [...interfaces, 'embedded', 'zookeeper'] as const
+const clientAndEtcd = ['client', 'etcd'] as const
+const withEmbedded = [...clientAndEtcd, 'embedded'] as const
+const withGrpc = [...clientAndEtcd, 'grpc'] as const
+const allStores = [...withGrpc, 'embedded', 'zookeeper'] as const
+const logicSystems = ['etcd', 'client', 'embedded', 'restate'] as const
+const floorSystems = ['embedded', 'minimal_c', 'minimal_node'] as const
 
-const workload = (
-  title: string,
-  command: string,
-  callers: number,
-  systems: Workload['systems'],
-): Workload => ({
-  title,
-  command,
-  callers,
-  systems,
-})
-
-/** Quorate and Restate run these as a service. etcd's client uses compare-and-swap. */
+/** Quorate and Restate run these on the server, whereas etcd's client has to use compare-and-swap. */
 export const logicWorkloads: Workloads = {
-  counter_64_per_s: workload('increments/s of one counter, 64 callers', 'counter', 64, frameworks),
-  counter_1_ms: workload('a single increment, ms', 'counter', 1, frameworks),
-  transfer_64_per_s: workload('transfers/s between 1,000 accounts, 64 callers', 'transfer', 64, frameworks),
-  transfer_256_per_s: workload('transfers/s, 256 callers', 'transfer', 256, frameworks),
-  transfer_apart_per_s: workload('transfers/s, 64 separate clients', 'transferApart', 64, pair),
+  counter_64_per_s: {
+    title: 'increments/s of one counter, 64 callers',
+    command: 'counter',
+    callers: 64,
+    systems: logicSystems,
+  },
+  counter_1_ms: {
+    title: 'a single increment, ms',
+    command: 'counter',
+    callers: 1,
+    systems: logicSystems,
+  },
+  transfer_64_per_s: {
+    title: 'transfers/s between 1,000 accounts, 64 callers',
+    command: 'transfer',
+    callers: 64,
+    systems: logicSystems,
+  },
+  transfer_256_per_s: {
+    title: 'transfers/s, 256 callers',
+    command: 'transfer',
+    callers: 256,
+    systems: logicSystems,
+  },
+  transfer_apart_per_s: {
+    title: 'transfers/s, 64 separate clients',
+    command: 'transferApart',
+    callers: 64,
+    systems: clientAndEtcd,
+  },
 }
 
 const readWorkloads: Workloads = {
-  read_follower_ms: workload("a single read, at etcd's follower, ms", 'readFollower', 1, [
-    ...interfaces,
-    'embedded',
-  ]),
-  read_1_ms: workload('a single read, at the leader, ms', 'read', 1, stores),
+  read_follower_ms: {
+    title: "a single read, at etcd's follower, ms",
+    command: 'readFollower',
+    callers: 1,
+    systems: [...withGrpc, 'embedded'],
+  },
+  read_1_ms: {
+    title: 'a single read, at the leader, ms',
+    command: 'read',
+    callers: 1,
+    systems: allStores,
+  },
   read_64_per_s: {
-    ...workload('reads/s, 64 in flight', 'read', 64, stores),
-    cpu: 'read_64_cpu_us',
-    tail: 'read_64_p99_ms',
+    title: 'reads/s, 64 in flight',
+    command: 'read',
+    callers: 64,
+    systems: allStores,
+    cpuResult: 'read_64_cpu_us',
+    p99Result: 'read_64_p99_ms',
   },
   mixed_1_ms: {
-    ...workload("a single read during puts, at etcd's follower, ms", 'readFollower', 1, interfaces),
-    backgroundPuts: 'mixed_1_puts_per_s',
+    title: "a single read during puts, at etcd's follower, ms",
+    command: 'readFollower',
+    callers: 1,
+    systems: withGrpc,
+    backgroundResult: 'mixed_1_puts_per_s',
   },
   mixed_origin_ms: {
-    ...workload('a single read during puts, at the node that takes them, ms', 'read', 1, interfaces),
-    backgroundPuts: 'mixed_origin_puts_per_s',
+    title: 'a single read during puts, at the node that takes them, ms',
+    command: 'read',
+    callers: 1,
+    systems: withGrpc,
+    backgroundResult: 'mixed_origin_puts_per_s',
   },
   mixed_64_per_s: {
-    ...workload('reads/s during puts, 64 in flight', 'read', 64, interfaces),
-    backgroundPuts: 'mixed_64_puts_per_s',
+    title: 'reads/s during puts, 64 in flight',
+    command: 'read',
+    callers: 64,
+    systems: withGrpc,
+    backgroundResult: 'mixed_64_puts_per_s',
   },
-  range_ms: workload('a range of 1,000 keys, ms', 'range', 1, interfaces),
+  range_ms: {
+    title: 'a range of 1,000 keys, ms',
+    command: 'range',
+    callers: 1,
+    systems: withGrpc,
+  },
 }
 
 const writeWorkloads: Workloads = {
   write_64_per_s: {
-    ...workload('puts/s, 64 in flight', 'write', 64, stores),
-    cpu: 'write_64_cpu_us',
-    tail: 'write_64_p99_ms',
+    title: 'puts/s, 64 in flight',
+    command: 'write',
+    callers: 64,
+    systems: allStores,
+    cpuResult: 'write_64_cpu_us',
+    p99Result: 'write_64_p99_ms',
   },
-  write_256_per_s: workload('puts/s, 256 in flight', 'write', 256, stores),
-  write_keys_per_s: workload('puts/s over 20,000 keys, 64 in flight', 'writeKeys', 64, interfaces),
-  write_1_ms: { ...workload('a single put, ms', 'write', 1, stores), tail: 'write_1_p99_ms' },
-  write_paced_ms: { ...workload('a put at 100 puts/s, ms', 'write', 64, withEmbedded), perSecond: 100 },
+  write_256_per_s: {
+    title: 'puts/s, 256 in flight',
+    command: 'write',
+    callers: 256,
+    systems: allStores,
+  },
+  write_keys_per_s: {
+    title: 'puts/s over 20,000 keys, 64 in flight',
+    command: 'writeKeys',
+    callers: 64,
+    systems: withGrpc,
+  },
+  write_1_ms: {
+    title: 'a single put, ms',
+    command: 'write',
+    callers: 1,
+    systems: allStores,
+    p99Result: 'write_1_p99_ms',
+  },
+  write_paced_ms: {
+    title: 'a put at 100 puts/s, ms',
+    command: 'write',
+    callers: 64,
+    systems: withEmbedded,
+    perSecond: 100,
+  },
   write_rested_per_s: {
-    ...workload('puts/s after 20 s of rest, 256 in flight', 'write', 256, withEmbedded),
+    title: 'puts/s after 20 s of rest, 256 in flight',
+    command: 'write',
+    callers: 256,
+    systems: withEmbedded,
     isAfterRest: true,
   },
 }
 
-const floors = ['embedded', 'minimal_c', 'minimal_node'] as const
-
-/** The minimal programs do only what every safe commit on Corosync must do. */
+/**
+ * The minimal programs set a floor for the cost of a write: they do only what any safe commit on Corosync
+ * must.
+ */
 export const floorWorkloads: Workloads = {
-  floor_1_ms: { ...workload('a single put, ms', 'write', 1, floors), followerCpu: 'floor_1_cpu_us' },
-  floor_64_per_s: workload('puts/s, 64 in flight', 'write', 64, floors),
+  floor_1_ms: {
+    title: 'a single put, ms',
+    command: 'write',
+    callers: 1,
+    systems: floorSystems,
+    followerCpuResult: 'floor_1_cpu_us',
+  },
+  floor_64_per_s: {
+    title: 'puts/s, 64 in flight',
+    command: 'write',
+    callers: 64,
+    systems: floorSystems,
+  },
 }
 
 /**
@@ -134,30 +224,81 @@ export const floorWorkloads: Workloads = {
  * created.
  */
 export const untunedWorkloads: Workloads = {
-  untuned_64_per_s: workload('puts/s, 64 in flight, untuned Corosync', 'write', 64, withEmbedded),
-  untuned_1_ms: workload('a single put, untuned Corosync, ms', 'write', 1, withEmbedded),
+  untuned_64_per_s: {
+    title: 'puts/s, 64 in flight, untuned Corosync',
+    command: 'write',
+    callers: 64,
+    systems: withEmbedded,
+  },
+  untuned_1_ms: {
+    title: 'a single put, untuned Corosync, ms',
+    command: 'write',
+    callers: 1,
+    systems: withEmbedded,
+  },
   untuned_paced_ms: {
-    ...workload('a put at 100 puts/s, untuned Corosync, ms', 'write', 64, withEmbedded),
+    title: 'a put at 100 puts/s, untuned Corosync, ms',
+    command: 'write',
+    callers: 64,
+    systems: withEmbedded,
     perSecond: 100,
   },
 }
 
 const lockAndWatchWorkloads: Workloads = {
-  lock_hand_overs_per_s: workload('hand-overs/s of one lock among 16', 'handOvers', 16, pair),
-  lock_tuned_per_s: workload('hand-overs/s, against a tuned Mutex of etcd', 'tunedHandOvers', 16, pair),
-  lock_cycles_per_s: workload('cycles/s of 64 separate locks', 'lockCycles', 64, pair),
-  watch_ms: workload('from a put to 1,000 watchers, ms', 'watch', 1, ['grpc', 'etcd']),
+  lock_hand_overs_per_s: {
+    title: 'hand-overs/s of one lock among 16',
+    command: 'handOvers',
+    callers: 16,
+    systems: clientAndEtcd,
+  },
+  lock_tuned_per_s: {
+    title: 'hand-overs/s, against a tuned Mutex of etcd',
+    command: 'tunedHandOvers',
+    callers: 16,
+    systems: clientAndEtcd,
+  },
+  lock_cycles_per_s: {
+    title: 'cycles/s of 64 separate locks',
+    command: 'lockCycles',
+    callers: 64,
+    systems: clientAndEtcd,
+  },
+  watch_ms: {
+    title: 'from a put to 1,000 watchers, ms',
+    command: 'watch',
+    callers: 1,
+    systems: ['grpc', 'etcd'],
+  },
 }
 
 const delayWorkloads: Workloads = {
-  delay_near_1_ms: { ...workload('a single put with 0.5 ms of delay, ms', 'write', 1, pair), delayMs: 0.5 },
-  delay_near_64_per_s: {
-    ...workload('puts/s with 0.5 ms of delay, 64 in flight', 'write', 64, pair),
+  delay_near_1_ms: {
+    title: 'a single put with 0.5 ms of delay, ms',
+    command: 'write',
+    callers: 1,
+    systems: clientAndEtcd,
     delayMs: 0.5,
   },
-  delay_far_1_ms: { ...workload('a single put with 5 ms of delay, ms', 'write', 1, pair), delayMs: 5 },
+  delay_near_64_per_s: {
+    title: 'puts/s with 0.5 ms of delay, 64 in flight',
+    command: 'write',
+    callers: 64,
+    systems: clientAndEtcd,
+    delayMs: 0.5,
+  },
+  delay_far_1_ms: {
+    title: 'a single put with 5 ms of delay, ms',
+    command: 'write',
+    callers: 1,
+    systems: clientAndEtcd,
+    delayMs: 5,
+  },
   delay_far_64_per_s: {
-    ...workload('puts/s with 5 ms of delay, 64 in flight', 'write', 64, pair),
+    title: 'puts/s with 5 ms of delay, 64 in flight',
+    command: 'write',
+    callers: 64,
+    systems: clientAndEtcd,
     delayMs: 5,
   },
 }
@@ -172,14 +313,20 @@ export const storeWorkloads: Workloads = {
 /** Titles of results, by name. */
 export type Titles = Readonly<Record<string, string>>
 
-const listTitles = (workloads: Workloads): Titles =>
-  Object.fromEntries(
-    Object.entries(workloads).flatMap(([name, { title, tail, followerCpu }]) => [
-      [name, title],
-      ...(tail ? [[tail, `${title.replace(/, ms$/, '').replace('/s', '')}, 99th percentile, ms`]] : []),
-      ...(followerCpu ? [[followerCpu, "a follower's CPU time for it, µs"]] : []),
-    ]),
-  )
+function listTitles(workloads: Workloads): Titles {
+  const titles: Record<string, string> = {}
+
+  for (const [name, { title, p99Result, followerCpuResult }] of Object.entries(workloads)) {
+    titles[name] = title
+    if (p99Result) {
+      const titleWithoutUnit = title.replace(/, ms$/, '').replace('/s', '')
+      titles[p99Result] = `${titleWithoutUnit}, 99th percentile, ms`
+    }
+    if (followerCpuResult) titles[followerCpuResult] = "a follower's CPU time for it, µs"
+  }
+
+  return titles
+}
 
 const failureResults: Titles = {
   fail_over_s: 'from the kill of a node to the next put, s',
@@ -204,11 +351,11 @@ export const resultGroups: Readonly<Record<string, Titles>> = {
   },
 }
 
-export const titles: Titles = Object.assign({}, ...Object.values(resultGroups))
+export const resultTitles: Titles = Object.assign({}, ...Object.values(resultGroups))
 
-/** Names of the rates of background puts. They only show that each system had the same load. */
+/** The results for background puts, which only serve to confirm that each system was under the same load. */
 export const backgroundResults: readonly string[] = Object.values(storeWorkloads).flatMap(
-  ({ backgroundPuts }) => backgroundPuts ?? [],
+  ({ backgroundResult }) => backgroundResult ?? [],
 )
 
 /** Names that `--only` selects from. */

@@ -1,136 +1,182 @@
-// Simulates open web pages and clients, which are connected to all nodes. They send real requests, but do not
-// parse the answers. Parsing would take processor time from the nodes, which run on the same host.
+// Simulates a crowd of open web pages and lock clients, spread across all nodes. The crowd sends real
+// requests but does not parse the responses, because that would take CPU time from the nodes on the same
+// host.
 //
-// Arguments: the URLs of the nodes.
+// The command `open` creates the clients' sessions once. After that, `join` and `leave` connect and
+// disconnect the whole crowd.
+//
+// Usage: crowd.ts NODE_URL...
 
 import { connect, type Socket } from 'node:net'
-import { inParallel } from '../support/callers.ts'
-import { expect, HttpClient } from '../support/clients/http.ts'
-import { eventually } from '../support/eventually.ts'
+import { repeatConcurrently } from '../support/callers.ts'
+import { assertOk, HttpClient } from '../support/clients/http.ts'
+import { eventuallyTrue } from '../support/eventually.ts'
 import { serveCommands } from '../support/line-program.ts'
 
-const nodes = process.argv.slice(2).map((url) => {
-  const { hostname, port } = new URL(url)
-  return { host: hostname, port: Number(port), http: new HttpClient(hostname, Number(port)) }
-})
-type Node = (typeof nodes)[number]
-const nodeOf = (place: number): Node => nodes[place % nodes.length] as Node
-
-/** Paths that a page requests for its tab: perhaps a stream, and a list that it reads again after changes. */
+/** The routes that a page requests for its visible tab, in addition to the status that every page watches. */
 interface Tab {
   readonly stream?: string
+
+  /** A list that the page reloads when the stream reports a change. */
   readonly list?: string
 }
 
-/** The overview needs only the status, which every page requests. */
-const overview: Tab = {}
-/** Tabs of the first ten pages. Further pages repeat them in the same order. */
+/** A connection on which requests are sent without waiting for their responses. */
+interface Connection {
+  /** @param route a method and a path, such as `GET /metrics` */
+  send(route: string, input?: object): void
+}
+
+const overviewTab: Tab = {}
+
+/** The mix of tabs among every ten pages. */
 const tabs: readonly Tab[] = [
-  ...Array<Tab>(7).fill(overview),
+  ...Array<Tab>(7).fill(overviewTab),
   { stream: 'GET /watches/admin/log' },
   { stream: 'POST /watches/store/changes' },
   { stream: 'POST /watches/locks/changes', list: 'POST /queries/locks/list' },
 ]
 
-/** Minimum time between two list requests of a page, in ms. */
-const listMs = 500
-/** Interval at which each client renews its session, in ms. Real clients use the same interval by default. */
-const renewalMs = 3000
-/**
- * Time to live of our sessions. It is long, because nobody renews them while the clients are disconnected.
- */
-const ttlMs = 60_000
-const openedAtOnce = 16
+/** Minimum time between two reloads of a page's list. */
+const reloadDelayMs = 500
 
+/** The default interval at which a real client renews its session. */
+const renewalIntervalMs = 3000
+
+/** The TTL is long because nobody renews the sessions while the crowd is disconnected. */
+const sessionTtlMs = 60_000
+
+const renewalTickMs = 5
+const setupCallers = 16
+
+const nodes = process.argv.slice(2).map((url) => new HttpClient(url))
 const sessions: string[] = []
-const sockets = new Set<Socket>()
-let renewals: NodeJS.Timeout | undefined
 
-/** Opens sessions that hold a lock each. */
-async function open(clients: number): Promise<void> {
-  let opened = 0
-  await inParallel(openedAtOnce, async () => {
-    if (opened >= clients) return false
-    const place = opened++
-    const id = `client-${place}`
-    const submit = async (name: string, input: object): Promise<string> =>
-      expect(await nodeOf(place).http.ask('POST', `/commands/locks/${name}`, JSON.stringify(input)), 200)
-    const { session } = JSON.parse(await submit('openSession', { id, ttlMs })).result as { session: string }
-    await submit('acquire', { session, id, wants: [{ mode: 'exclusive', lock: id }] })
+/** The sockets that are expected to stay open. */
+const activeSockets = new Set<Socket>()
+
+let renewalTimer: NodeJS.Timeout | undefined
+
+function pickNode(index: number): HttpClient {
+  return nodes[index % nodes.length] as HttpClient
+}
+
+/** Opens a session for each client, and acquires one lock in it. */
+async function openSessions(clients = 0): Promise<void> {
+  await repeatConcurrently(clients, setupCallers, async (index) => {
+    const node = pickNode(index)
+    const id = `client-${index}`
+
+    const body = await submitLockCommand(node, 'openSession', { id, ttlMs: sessionTtlMs })
+    const { session } = JSON.parse(body).result as { session: string }
+
+    await submitLockCommand(node, 'acquire', { session, id, wants: [{ mode: 'exclusive', lock: id }] })
     sessions.push(session)
-    return true
   })
 }
 
-/** Connects to a node. Returns a function that sends a request. */
-function openConnection(
-  { host, port }: Node,
-  heard = (): void => undefined,
-): (request: string, input?: object) => void {
+async function submitLockCommand(node: HttpClient, name: string, input: object): Promise<string> {
+  const response = await node.send('POST', `/commands/locks/${name}`, JSON.stringify(input))
+  assertOk(response)
+  return response.body
+}
+
+function openConnection({ host, port }: HttpClient, onData = (): void => {}): Connection {
   const socket = connect({ host, port, noDelay: true })
-  sockets.add(socket)
-  socket.on('data', heard)
+  activeSockets.add(socket)
+
+  socket.on('data', onData)
   socket.on('close', () => {
-    if (sockets.has(socket)) throw new Error(`Node ${host} has closed a connection`)
+    if (activeSockets.has(socket)) throw new Error(`Node ${host} has closed a connection`)
   })
-  return (request, input = {}) => {
-    const body = request.startsWith('POST') ? JSON.stringify(input) : ''
-    const type = body && `content-type: application/json\r\ncontent-length: ${body.length}\r\n`
-    socket.write(`${request} HTTP/1.1\r\nhost: ${host}\r\n${type}\r\n${body}`)
-  }
+
+  return { send: (route, input = {}) => socket.write(formatRequest(host, route, input)) }
 }
 
-function openPage(node: Node, { stream, list }: Tab): void {
-  openConnection(node)('GET /watches/admin/status')
+function formatRequest(host: string, route: string, input: object): string {
+  const head = `${route} HTTP/1.1\r\nhost: ${host}\r\n`
+  if (!route.startsWith('POST')) return `${head}\r\n`
+
+  const body = JSON.stringify(input)
+  return `${head}content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`
+}
+
+function openPage(node: HttpClient, { stream, list }: Tab): void {
+  openConnection(node).send('GET /watches/admin/status')
   if (stream === undefined) return
-  const read = list === undefined ? null : openConnection(node)
-  let isWaiting = false
-  const heard = (): void => {
-    if (read === null || isWaiting) return
-    isWaiting = true
+
+  const onChange = list === undefined ? undefined : createReloader(openConnection(node), list)
+  openConnection(node, onChange).send(stream)
+}
+
+/** Returns a function that schedules a request for `route`, unless one is already scheduled. */
+function createReloader(connection: Connection, route: string): () => void {
+  let isScheduled = false
+
+  return () => {
+    if (isScheduled) return
+
+    isScheduled = true
     setTimeout(() => {
-      isWaiting = false
-      read(`${list}`)
-    }, listMs)
+      isScheduled = false
+      connection.send(route)
+    }, reloadDelayMs)
   }
-  openConnection(node, heard)(stream)
 }
 
-/**
- * Opens the pages, and connects the clients. These renew their sessions and watch for the loss of their
- * locks.
- */
-function join(pages: number): void {
-  for (let place = 0; place < pages; place++) openPage(nodeOf(place), tabs[place % tabs.length] as Tab)
-  const renew = sessions.map((session, place) => {
-    openConnection(nodeOf(place))('POST /watches/locks/losses', { session })
-    const send = openConnection(nodeOf(place))
-    return () => send('POST /commands/locks/keepAlive', { session })
-  })
-  const beginMs = performance.now()
-  let renewed = 0
-  renewals = setInterval(() => {
-    const due = ((performance.now() - beginMs) / renewalMs) * renew.length
-    while (renewed < due) renew[renewed++ % renew.length]?.()
-  }, 5)
+/** Connects a client, which watches for the loss of its lock. Returns a function that renews its session. */
+function connectClient(node: HttpClient, session: string): () => void {
+  openConnection(node).send('POST /watches/locks/losses', { session })
+
+  const connection = openConnection(node)
+  return () => connection.send('POST /commands/locks/keepAlive', { session })
 }
 
-/** @throws {Error} some sessions have ended, so the measured load was too small */
+/** Renews the sessions in rotation, spread evenly over the renewal interval. */
+function startRenewals(renewers: readonly (() => void)[]): NodeJS.Timeout {
+  const startMs = performance.now()
+  let sentCount = 0
+
+  return setInterval(() => {
+    const dueCount = ((performance.now() - startMs) / renewalIntervalMs) * renewers.length
+    while (sentCount < dueCount) {
+      const renew = renewers[sentCount % renewers.length]
+      sentCount += 1
+      renew?.()
+    }
+  }, renewalTickMs)
+}
+
+function join(pages = 0): void {
+  for (let index = 0; index < pages; index++) {
+    openPage(pickNode(index), tabs[index % tabs.length] as Tab)
+  }
+
+  const renewers = sessions.map((session, index) => connectClient(pickNode(index), session))
+  renewalTimer = startRenewals(renewers)
+}
+
 async function leave(): Promise<void> {
-  const metrics = expect(await nodeOf(0).http.ask('GET', '/metrics'), 200)
-  const count = Number(/^quorate_locks_sessions (\d+)$/m.exec(metrics)?.[1])
-  if (count !== sessions.length) throw new Error(`Only ${count} of ${sessions.length} sessions are left`)
-  clearInterval(renewals)
-  const open = [...sockets]
-  sockets.clear()
-  for (const socket of open) socket.destroy()
+  await checkSessionsAlive()
+  clearInterval(renewalTimer)
+
+  const sockets = [...activeSockets]
+  activeSockets.clear()
+  for (const socket of sockets) socket.destroy()
 }
 
-for (const { host, http } of nodes) {
-  await eventually(
-    `${host} to be ready`,
-    async () => (await http.ask('GET', '/readyz')).status === 200 || undefined,
-  )
+/** @throws {Error} if any session has expired, which means that the measured load was too light */
+async function checkSessionsAlive(): Promise<void> {
+  const metrics = await pickNode(0).send('GET', '/metrics')
+  assertOk(metrics)
+
+  const count = Number(/^quorate_locks_sessions (\d+)$/m.exec(metrics.body)?.[1])
+  if (count !== sessions.length) throw new Error(`Only ${count} of ${sessions.length} sessions are left`)
 }
-await serveCommands({ open: (clients = 0) => open(clients), join: (pages = 0) => join(pages), leave })
+
+for (const node of nodes) {
+  await eventuallyTrue(`${node.host} to be ready`, () => node.isReady())
+}
+
+await serveCommands({ open: openSessions, join, leave })
 process.exit()

@@ -16,72 +16,83 @@ const machine = defineMachine({
   },
 })
 
-/** A `write` with this text has 100 bytes in all. */
-const text = 'x'.repeat(87)
+/** Brings an encoded `write` command to exactly 100 bytes. */
+const payload = 'x'.repeat(87)
 
-export type BenchReplica = Replica<typeof machine>
+export type BenchmarkReplica = Replica<typeof machine>
 
 export interface Load {
+  /** Identifies the load in the names of its rows. */
+  readonly name: string
+
   /** Number of replicas to which commands are submitted. */
-  readonly clients: number
+  readonly origins: number
+
   /** Number of commands in flight on each of these replicas. */
   readonly inFlight: number
 }
 
-export interface Measured {
+export interface CommitStats {
   readonly commitsPerSecond: number
   readonly p50Us: number
   readonly p99Us: number
-  /** Processor time of the whole process, with all three replicas, per commit. */
+
+  /** CPU time per commit of the whole process, which includes all three replicas. */
   readonly cpuUs: number
 }
 
 const nodes = [1, 2, 3]
 
 /** Opens three replicas without the determinism guard, as in production. */
-export async function openGroup(): Promise<BenchReplica[]> {
+export async function openGroup(): Promise<BenchmarkReplica[]> {
   const network = new MemoryNetwork({ nodes })
-  const open = (nodeid: number): Promise<BenchReplica> =>
+  const open = (nodeid: number): Promise<BenchmarkReplica> =>
     openReplica({ machine, group: 'bench', transport: network.node(nodeid), voters: nodes, guard: false })
+
   const replicas = await Promise.all(nodes.map(open))
   await Promise.all(replicas.map((replica) => replica.ready({ deadlineMs: 10_000 })))
   return replicas
 }
 
-export async function measure(
-  replicas: readonly BenchReplica[],
-  { clients, inFlight }: Load,
-  milliseconds: number,
-): Promise<Measured> {
+export async function measureCommits(
+  replicas: readonly BenchmarkReplica[],
+  { origins, inFlight }: Load,
+  durationMs: number,
+): Promise<CommitStats> {
   const latenciesMs: number[] = []
   const startMs = performance.now()
-  const cpu = process.cpuUsage()
-  const endMs = startMs + milliseconds
+  const cpuAtStart = process.cpuUsage()
+  const endMs = startMs + durationMs
+
   const callers = replicas
-    .slice(0, clients)
-    .flatMap((replica) => Array.from({ length: inFlight }, () => call(replica, endMs, latenciesMs)))
+    .slice(0, origins)
+    .flatMap((replica) => Array.from({ length: inFlight }, () => writeUntil(replica, endMs, latenciesMs)))
   await Promise.all(callers)
-  const passedMs = performance.now() - startMs
-  const { user, system } = process.cpuUsage(cpu)
+
+  const elapsedMs = performance.now() - startMs
+  const { user, system } = process.cpuUsage(cpuAtStart)
   return {
-    commitsPerSecond: (latenciesMs.length / passedMs) * 1000,
+    commitsPerSecond: (latenciesMs.length / elapsedMs) * 1000,
     p50Us: quantile(latenciesMs, 0.5) * 1000,
     p99Us: quantile(latenciesMs, 0.99) * 1000,
     cpuUs: (user + system) / latenciesMs.length,
   }
 }
 
-async function call({ submit }: BenchReplica, endMs: number, latenciesMs: number[]): Promise<void> {
-  for (let nowMs = performance.now(); nowMs < endMs; ) {
+/** Commits one command at a time, and appends each latency to `latenciesMs`. */
+async function writeUntil({ submit }: BenchmarkReplica, endMs: number, latenciesMs: number[]): Promise<void> {
+  let nowMs = performance.now()
+
+  while (nowMs < endMs) {
     const sentMs = nowMs
-    await submit.write(text)
+    await submit.write(payload)
     nowMs = performance.now()
     latenciesMs.push(nowMs - sentMs)
   }
 }
 
-/** @throws {Error} the replicas have applied different numbers of commands */
-export async function checkGroup(replicas: readonly BenchReplica[]): Promise<void> {
+/** @throws {Error} if the replicas have applied different numbers of commands */
+export async function checkConsistency(replicas: readonly BenchmarkReplica[]): Promise<void> {
   const counts = await Promise.all(replicas.map((replica) => replica.read(({ writes }) => writes)))
   if (new Set(counts).size !== 1) {
     throw new Error(`The replicas applied different numbers of writes: ${counts}`)

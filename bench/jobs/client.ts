@@ -1,66 +1,80 @@
-// Adds the jobs, and sends the requests of a page that shows them. Arguments: the command of the jobs, the
-// URL of the operator's socket, and the URLs of the nodes.
+// The client process for the `jobs` benchmark. It schedules the jobs, and imitates a web page that shows
+// them.
+//
+// Usage: client.ts JOB_COMMAND OPERATOR_SOCKET_URL NODE_URL...
 
 import { JobClient } from '@quorate/client'
-import { inParallel, measureCalls } from '../support/callers.ts'
-import { expect, HttpClient } from '../support/clients/http.ts'
-import { eventually } from '../support/eventually.ts'
+import { measureCalls, repeatConcurrently } from '../support/callers.ts'
+import { assertOk, HttpClient } from '../support/clients/http.ts'
+import { eventuallyTrue } from '../support/eventually.ts'
 import { serveCommands } from '../support/line-program.ts'
 
-const [command = '', operator = '', ...urls] = process.argv.slice(2)
-const nodes = urls.map((url) => {
-  const { hostname, port } = new URL(url)
-  return new HttpClient(hostname, Number(port))
-})
-const putAtOnce = 64
-/** Requests of the page. */
-const requests = [
-  ['GET', '/queries/admin/status'],
-  ['POST', '/queries/jobs/list'],
-  ['POST', '/queries/jobs/schedule'],
-] as const
-/** Requests in a second, as from ten open pages. Each refreshes its list at most twice in a second. */
-const perSecond = 20
-
-/** Runs a command on each node, so that the node's helper processes have started. */
-async function begin(): Promise<void> {
-  await using client = new JobClient({ urls: [operator] })
-  await client.put('first', { nodes: 'every', command: 'true' })
-  for (const run of await client.run('first')) for await (const _ of client.follow(run));
+interface Route {
+  readonly method: string
+  readonly path: string
 }
 
-/** Adds or changes the first `count` jobs. */
-async function put(count: number, cronOf: (place: number) => string): Promise<void> {
-  await using client = new JobClient({ urls: [operator], responseTimeoutMs: 30_000 })
-  let next = 0
-  await inParallel(putAtOnce, async () => {
-    const place = next++
-    if (place >= count) return false
-    await client.put(`job-${place}`, { cron: cronOf(place), command })
-    return true
+const pageRoutes: readonly Route[] = [
+  { method: 'GET', path: '/queries/admin/status' },
+  { method: 'POST', path: '/queries/jobs/list' },
+  { method: 'POST', path: '/queries/jobs/schedule' },
+]
+
+/** The load from ten open pages, each of which refreshes its list at most twice a second. */
+const pageRequestsPerSecond = 20
+
+const putsInFlight = 64
+
+const [command = '', operatorUrl = '', ...nodeUrls] = process.argv.slice(2)
+const nodes = nodeUrls.map((url) => new HttpClient(url))
+let pageRequestCount = 0
+
+/** Runs a trivial job on every node, which makes the node start its helper processes. */
+async function startHelpers(): Promise<void> {
+  await using client = new JobClient({ urls: [operatorUrl] })
+  await client.put('first', { nodes: 'every', command: 'true' })
+
+  for (const run of await client.run('first')) {
+    for await (const _update of client.follow(run)) {
+      // Wait for the run to finish.
+    }
+  }
+}
+
+/** Creates or replaces the first `count` jobs. */
+async function putJobs(count: number, buildCron: (index: number) => string): Promise<void> {
+  await using client = new JobClient({ urls: [operatorUrl], responseTimeoutMs: 30_000 })
+
+  await repeatConcurrently(count, putsInFlight, async (index) => {
+    await client.put(`job-${index}`, { cron: buildCron(index), command })
   })
 }
 
-/** Adds jobs that are due once a month. */
-const add = (count = 0): Promise<void> => put(count, (place) => `${place % 60} ${place % 24} 1 * *`)
+function scheduleMonthly(count = 0): Promise<void> {
+  return putJobs(count, (index) => `${index % 60} ${index % 24} 1 * *`)
+}
 
-/** Schedules the first `count` jobs once in every hour, spread over `seconds` seconds from `fromMs` on. */
-const spread = (count = 0, fromMs = 0, seconds = 0): Promise<void> =>
-  put(count, (place) => {
-    const due = new Date(fromMs + 1000 * (place % seconds))
+/** Schedules the first `count` jobs hourly, spread over the `spreadS` seconds that start at `fromMs`. */
+function scheduleSpread(count = 0, fromMs = 0, spreadS = 0): Promise<void> {
+  return putJobs(count, (index) => {
+    const due = new Date(fromMs + 1000 * (index % spreadS))
     return `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * * *`
   })
+}
 
 /**
- * Schedules the first `count` jobs every `everyS` seconds, and the next `shifted` jobs halfway between these
- * times.
+ * Schedules the first `count` jobs every `periodS` seconds, and the next `shiftedCount` half a period later.
  */
-const gather = (count = 0, shifted = 0, everyS = 0): Promise<void> =>
-  put(count + shifted, (place) => `${place < count ? '*' : `${everyS / 2}-59`}/${everyS} * * * * *`)
+function scheduleBursts(count = 0, shiftedCount = 0, periodS = 0): Promise<void> {
+  const cron = `*/${periodS} * * * * *`
+  const shiftedCron = `${periodS / 2}-59/${periodS} * * * * *`
 
-/** Describes the runs that have not succeeded. */
-async function unsuccessful(): Promise<string[]> {
-  await using client = new JobClient({ urls: [operator] })
+  return putJobs(count + shiftedCount, (index) => (index < count ? cron : shiftedCron))
+}
+
+async function describeUnsuccessfulRuns(): Promise<string[]> {
+  await using client = new JobClient({ urls: [operatorUrl] })
+
   const lines: string[] = []
   for await (const { job, dueMs, status, message } of client.runs()) {
     if (status !== 'succeeded') {
@@ -70,25 +84,27 @@ async function unsuccessful(): Promise<string[]> {
   return lines
 }
 
-let asked = 0
-async function ask(): Promise<void> {
-  const node = nodes[Math.floor(asked / requests.length) % nodes.length] as HttpClient
-  const [method, path] = requests[asked++ % requests.length] ?? requests[0]
-  expect(await node.ask(method, path), 200)
+/** Successive calls go through all of the page's routes on one node, and then move on to the next node. */
+async function sendPageRequest(): Promise<void> {
+  const round = Math.floor(pageRequestCount / pageRoutes.length)
+  const node = nodes[round % nodes.length] as HttpClient
+  const { method, path } = pageRoutes[pageRequestCount % pageRoutes.length] as Route
+  pageRequestCount += 1
+
+  assertOk(await node.send(method, path))
 }
 
 for (const node of nodes) {
-  await eventually(
-    'a node to be ready',
-    async () => (await node.ask('GET', '/readyz')).status === 200 || undefined,
-  )
+  await eventuallyTrue('a node to be ready', () => node.isReady())
 }
+
 await serveCommands({
-  begin,
-  add,
-  spread,
-  gather,
-  unsuccessful,
-  measurePage: (milliseconds = 0) => measureCalls(ask, nodes.length, milliseconds, perSecond),
+  begin: startHelpers,
+  add: scheduleMonthly,
+  spread: scheduleSpread,
+  gather: scheduleBursts,
+  unsuccessful: describeUnsuccessfulRuns,
+  measurePage: (durationMs = 0) =>
+    measureCalls(sendPageRequest, nodes.length, durationMs, pageRequestsPerSecond),
 })
 process.exit()

@@ -1,20 +1,20 @@
-// Starts the servers of the locks bench, one on each of three nodes.
+// Starts the servers for the `locks` benchmark.
 
 import { join } from 'node:path'
-import type { BenchCluster } from '../support/bench-cluster.ts'
+import type { BenchmarkCluster } from '../support/bench-cluster.ts'
 import { LineProgram, sourceCommand } from '../support/line-program.ts'
 
-const program = new URL('node.ts', import.meta.url)
+const nodeSource = new URL('node.ts', import.meta.url)
 
 /**
- * Starts three nodes of the lock service.
+ * Starts the lock service on every server node, and waits until all of them are ready.
  *
- * @param folder for their storages
+ * @param folder the parent of the nodes' data directories
  */
-export async function startLockService(cluster: BenchCluster, folder: string): Promise<LineProgram[]> {
-  const nodes = cluster.servers.map(
-    (node) => new LineProgram(node, sourceCommand(program, join(folder, `node-${node.id}`))),
-  )
-  await Promise.all(nodes.map((node) => node.respond()))
-  return nodes
+export function startLockService(cluster: BenchmarkCluster, folder: string): Promise<LineProgram[]> {
+  const starting = cluster.servers.map((node) => {
+    const dataDir = join(folder, `node-${node.id}`)
+    return LineProgram.start(node, sourceCommand(nodeSource, dataDir))
+  })
+  return Promise.all(starting)
 }

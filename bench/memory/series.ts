@@ -1,4 +1,5 @@
-// Samples of one kind of memory, such as the heap, for one process on each node.
+// Tracks one kind of memory, such as the heap, over time for a process on each node, and estimates its
+// growth.
 
 import type { Row } from '../../scripts/bench/bench.ts'
 import { median, row } from '../support/figures.ts'
@@ -6,26 +7,29 @@ import { median, row } from '../support/figures.ts'
 const bytesPerMegabyte = 1_000_000
 
 export class Series {
-  readonly #points = new Map<number, Point[]>()
+  readonly #pointsByNode = new Map<number, Point[]>()
 
   add(nodeid: number, minute: number, bytes: number): void {
-    const points = this.#points.get(nodeid) ?? []
-    this.#points.set(nodeid, [...points, { minute, value: bytes / bytesPerMegabyte }])
+    const points = this.#pointsByNode.get(nodeid) ?? []
+    this.#pointsByNode.set(nodeid, [...points, { minute, value: bytes / bytesPerMegabyte }])
   }
 
   /** The latest value of each node, such as `70.1, 71.0 MB`. */
   get latest(): string {
-    return `${[...this.#points.values()].map((points) => points.at(-1)?.value.toFixed(1)).join(', ')} MB`
+    const values = [...this.#pointsByNode.values()].map((points) => points.at(-1)?.value.toFixed(1))
+    return `${values.join(', ')} MB`
   }
 
   /**
    * Returns the first value, the last value and the growth of the process that grows fastest.
    *
-   * @throws {RangeError} a process has fewer than two samples
+   * @throws {RangeError} if a process has fewer than two samples
    */
   rows(name: string): Row[] {
-    const [fastest] = [...this.#points.values()].map(growthOf).sort((a, b) => b.slope - a.slope)
+    const growths = [...this.#pointsByNode.values()].map(estimateGrowth)
+    const [fastest] = growths.toSorted((a, b) => b.slope - a.slope)
     if (fastest === undefined) throw new RangeError(`There is no sample of ${name}.`)
+
     return [
       row(`${name}_first_mb`, fastest.first, 'MB'),
       row(`${name}_last_mb`, fastest.last, 'MB'),
@@ -40,13 +44,13 @@ interface Growth {
   readonly slope: number
 }
 
-function growthOf(points: readonly Point[]): Growth {
+function estimateGrowth(points: readonly Point[]): Growth {
   const first = points.at(0) as Point
   const last = points.at(-1) as Point
   return { first: first.value, last: last.value, slope: slopePerMinute(points) }
 }
 
-/** A value at an instant. */
+/** A sample, and the time at which it was taken. */
 export interface Point {
   readonly minute: number
   readonly value: number
@@ -56,14 +60,17 @@ export interface Point {
  * Returns how much the value grows per minute. This is the Theil-Sen estimator, the median of the slopes
  * between all pairs of points: a garbage collection or a jump has little influence on it.
  *
- * @throws {RangeError} there are no two points at different instants
+ * @throws {RangeError} unless there are at least two points with different times
  */
 export function slopePerMinute(points: readonly Point[]): number {
-  const slopes = points.flatMap((from, place) =>
-    points
-      .slice(place + 1)
-      .filter(({ minute }) => minute !== from.minute)
-      .map(({ minute, value }) => (value - from.value) / (minute - from.minute)),
-  )
+  const slopes: number[] = []
+
+  for (const [index, from] of points.entries()) {
+    for (const to of points.slice(index + 1)) {
+      if (to.minute === from.minute) continue
+      slopes.push((to.value - from.value) / (to.minute - from.minute))
+    }
+  }
+
   return median(slopes)
 }

@@ -1,65 +1,116 @@
-// Measures linearizable reads: normally, while a host dies, and while the direct channel is blocked. The
-// baseline is a second group on the same nodes, whose transport has no direct channel.
+// Measures linearizable reads in normal operation, while a host dies, and while the direct channel is
+// blocked. The direct channel lets replicas talk to each other without going through Corosync's ring. The
+// baseline is a second group on the same nodes that has only the ring.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { BenchContext, Row } from '../../scripts/bench/bench.ts'
-import type { Measured } from '../support/callers.ts'
-import { figure, ratio, row } from '../support/figures.ts'
+import type { CallStats } from '../support/callers.ts'
+import { medianRow, ratioRow, row } from '../support/figures.ts'
 import { Members } from '../support/replicas/members.ts'
 
 interface Effort {
   readonly trials: number
   readonly measureMs: number
-  /** Time in which the ring recovers from the death of a host. */
+
+  /** Long enough for the ring to recover from the death of a host. */
   readonly afterCrashMs: number
 }
 
-const reader = 2
-const others = [1, 3]
-const beforeCrashMs = 500
+interface Groups {
+  readonly direct: Members
+  readonly ring: Members
+}
 
-const read = (members: Members, milliseconds: number): Promise<Measured> =>
-  members.ask(reader, `read ${milliseconds}`)
+const readerId = 2
+const otherIds = [1, 3]
+const beforeCrashMs = 500
 
 export async function measureReads(
   cluster: CorosyncCluster,
-  { trials, measureMs, afterCrashMs }: Effort,
+  effort: Effort,
   { progress }: BenchContext,
 ): Promise<Row[]> {
-  const direct = new Members(cluster, { group: 'direct' })
-  const ring = new Members(cluster, { group: 'ring', direct: false })
-  await Promise.all([direct.start(), ring.start()])
-  const compare = async (name: string): Promise<Row[]> => {
-    const [directUs, ringUs]: [number[], number[]] = [[], []]
-    for (const members of [direct, ring]) await read(members, 2 * measureMs)
-    // The mean, because a median would hide timeouts that only some reads have.
-    for (let trial = 1; trial <= trials; trial++) {
-      directUs.push(1e6 / (await read(direct, measureMs)).perSecond)
-      ringUs.push(1e6 / (await read(ring, measureMs)).perSecond)
-    }
-    return [figure(`${name}_mean_us`, directUs, 'µs'), ratio(`${name}_vs_ring`, directUs, ringUs)]
+  const groups: Groups = {
+    direct: new Members(cluster, { group: 'direct' }),
+    ring: new Members(cluster, { group: 'ring', direct: false }),
   }
+  await Promise.all([groups.direct.start(), groups.ring.start()])
+
   progress('Reads with and without the direct channel ...')
-  const open = await compare('read')
+  const normalRows = await compareLatency('read', groups, effort)
+
   progress('Reads while a host dies ...')
-  const gaps: Measured[][] = []
-  // A reader may ask only one of the other voters. So each of them dies once, and the longer gap counts.
-  for (const victim of others) {
-    const reads = Promise.all([direct, ring].map((members) => read(members, beforeCrashMs + afterCrashMs)))
-    await sleep(beforeCrashMs)
-    // A dead host is silent. A killed process would close its connections, and so warn the others.
-    await cluster.partition([[reader, ...others.filter((id) => id !== victim)]])
-    gaps.push(await reads)
-    await cluster.heal()
-    await cluster.waitForRing([reader, ...others])
-    for (const members of [direct, ring]) await members.ask(reader, 'untilComplete')
-  }
-  const longestGap = (name: string, place: number): Row =>
-    row(name, Math.max(...gaps.map((both) => (both[place] as Measured).gapMs)), 'ms')
+  const gapRows = await measureGaps(cluster, groups, effort)
+
   progress('Reads while the direct channel is blocked ...')
   await cluster.impair({ traffic: 'direct', lossRatio: 1 })
-  const blocked = await compare('read_blocked')
-  await Promise.all([direct.end(), ring.end()])
-  return [...open, longestGap('read_gap_ms', 0), longestGap('read_gap_ring_ms', 1), ...blocked]
+  const blockedRows = await compareLatency('read_blocked', groups, effort)
+
+  await Promise.all([groups.direct.stop(), groups.ring.stop()])
+  return [...normalRows, ...gapRows, ...blockedRows]
+}
+
+async function compareLatency(
+  name: string,
+  { direct, ring }: Groups,
+  { trials, measureMs }: Effort,
+): Promise<Row[]> {
+  const warmUpMs = 2 * measureMs
+  await readFor(direct, warmUpMs)
+  await readFor(ring, warmUpMs)
+
+  const directUs: number[] = []
+  const ringUs: number[] = []
+  for (let trial = 1; trial <= trials; trial++) {
+    directUs.push(await measureMeanLatencyUs(direct, measureMs))
+    ringUs.push(await measureMeanLatencyUs(ring, measureMs))
+  }
+
+  return [medianRow(`${name}_mean_us`, directUs, 'µs'), ratioRow(`${name}_vs_ring`, directUs, ringUs)]
+}
+
+/** Uses the mean because a median would hide timeouts that affect only a few reads. */
+async function measureMeanLatencyUs(members: Members, durationMs: number): Promise<number> {
+  const { perSecond } = await readFor(members, durationMs)
+  return 1e6 / perSecond
+}
+
+/**
+ * Measures how long reads stall when another host dies. The reader may depend on just one of the other
+ * voters, so each of them dies once and the longer gap is reported.
+ */
+async function measureGaps(
+  cluster: CorosyncCluster,
+  { direct, ring }: Groups,
+  { afterCrashMs }: Effort,
+): Promise<Row[]> {
+  const durationMs = beforeCrashMs + afterCrashMs
+  let directGapMs = 0
+  let ringGapMs = 0
+
+  for (const victimId of otherIds) {
+    const reading = Promise.all([readFor(direct, durationMs), readFor(ring, durationMs)])
+    await sleep(beforeCrashMs)
+
+    // A partition is as silent as a dead host, whereas a killed process would warn its peers by closing its
+    // connections.
+    const survivorIds = [readerId, ...otherIds.filter((id) => id !== victimId)]
+    await cluster.partition([survivorIds])
+
+    const [directStats, ringStats] = await reading
+    directGapMs = Math.max(directGapMs, directStats.gapMs)
+    ringGapMs = Math.max(ringGapMs, ringStats.gapMs)
+
+    await cluster.heal()
+    await cluster.waitForRing([readerId, ...otherIds])
+    await direct.call(readerId, 'untilComplete')
+    await ring.call(readerId, 'untilComplete')
+  }
+
+  return [row('read_gap_ms', directGapMs, 'ms'), row('read_gap_ring_ms', ringGapMs, 'ms')]
+}
+
+function readFor(members: Members, durationMs: number): Promise<CallStats> {
+  return members.call(readerId, `read ${durationMs}`)
 }

@@ -1,127 +1,146 @@
-// A single voter with a storage, on the in-memory network. It fills a log, or opens it again, and prints a
-// line of JSON. Arguments: `fill` or `open`, the path of the storage, the number of commands, and the kind of
-// log.
+// Measures how long a replica takes to restart with a long log. The replica is the only voter, on the
+// in-memory network. `fill` writes the log, and `open` then times a restart from it. Both print one line of
+// JSON.
+//
+// Usage: restart.ts fill|open DATA_DIRECTORY COMMAND_COUNT LOG_KIND
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MemoryNetwork, openReplica, type Storage } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
-import { inParallel } from '../support/callers.ts'
-import { type BenchReplica, text } from '../support/replicas/loads.ts'
-import { machineOf } from '../support/replicas/machine.ts'
+import { repeatConcurrently } from '../support/callers.ts'
+import { type BenchmarkReplica, payload } from '../support/replicas/loads.ts'
+import { createMachine } from '../support/replicas/machine.ts'
 
 /**
- * `default` uses a replica's default limits. With `entries`, each command is an entry of its own, and all
- * entries are retained. `replayed` is like `entries`, but without snapshots, so a restart applies all entries
- * again.
+ * - `default`: the replica has its default limits.
+ * - `entries`: each command gets its own log entry, and all entries are retained.
+ * - `replayed`: like `entries`, but without snapshots, so that a restart has to apply every entry again.
  */
 export type LogKind = 'default' | 'entries' | 'replayed'
 
 /** Durations in seconds. */
-export interface Restarted {
-  /** Time for reading and checking the storage. */
+export interface RestartTimes {
+  /** Time spent reading and verifying the data directory. */
   readonly reading: number
-  /** Time for applying entries and joining. */
+
+  /** Time spent applying entries and joining. */
   readonly applying: number
+
   /** Time until the replica was ready. */
   readonly all: number
-  /** Processor time until the replica was ready, including the start of the program. */
+
+  /** CPU time until the replica was ready, including process startup. */
   readonly cpu: number
+
   /** Longest turn of the event loop. */
   readonly pause: number
 }
 
-const [order, path, count, kind] = process.argv.slice(2) as ['fill' | 'open', string, string, LogKind]
+const [action, path, count, kind] = process.argv.slice(2) as ['fill' | 'open', string, string, LogKind]
 const commands = Number(count)
-const never = 2 ** 40
+
+const unlimited = 2 ** 40
 const inFlight = 2000
 const readyTimeoutMs = 60_000
 
-const eachAnEntry = {
+const entryPerCommandLimits = {
   batchCommandsMax: 1,
   proposalsInFlightMax: inFlight,
   uncommittedEntriesMax: inFlight,
-  retainedBytesMax: never,
-  retainedEntriesMax: never,
-}
-const bounds = {
-  default: {},
-  entries: { limits: eachAnEntry },
-  replayed: { limits: { ...eachAnEntry, logBytesMax: never }, timeouts: { snapshotMs: never } },
+  retainedBytesMax: unlimited,
+  retainedEntriesMax: unlimited,
 }
 
-function open(storage: Storage): Promise<BenchReplica> {
+const optionsByKind = {
+  default: {},
+  entries: { limits: entryPerCommandLimits },
+  replayed: {
+    limits: { ...entryPerCommandLimits, logBytesMax: unlimited },
+    timeouts: { snapshotMs: unlimited },
+  },
+}
+
+function openSoleVoter(storage: Storage): Promise<BenchmarkReplica> {
   return openReplica({
-    machine: machineOf(false),
+    machine: createMachine({ hasTable: false }),
     group: 'bench',
     transport: new MemoryNetwork({ nodes: [1] }).node(1),
     voters: [1],
     guard: false,
     storage,
-    ...bounds[kind],
+    ...optionsByKind[kind],
   })
 }
 
-async function fill(): Promise<number> {
-  const replica = await open(await openStorage({ path }))
+/** Returns the number of commands that the replica has applied. */
+async function fillLog(): Promise<number> {
+  const replica = await openSoleVoter(await openStorage({ path }))
   await replica.ready({ deadlineMs: readyTimeoutMs })
-  let left = commands
-  await inParallel(inFlight, async () => {
-    if (left-- <= 0) return false
-    await replica.submit.write(text)
-    return true
+
+  await repeatConcurrently(commands, inFlight, async () => {
+    await replica.submit.write(payload)
   })
+
   const { writes } = replica.state
   await replica.close()
   return writes
 }
 
-async function reopen(): Promise<Restarted> {
-  const turns = new Turns()
-  const beginMs = performance.now()
+async function measureRestart(): Promise<RestartTimes> {
+  const pauseMonitor = new PauseMonitor()
+
+  const startMs = performance.now()
   const storage = await openStorage({ path })
   const stored = await storage.load()
   const loadedMs = performance.now()
-  const replica = await open({
+
+  // Hand the replica the data that is already loaded, so that reading and applying are timed separately.
+  const replica = await openSoleVoter({
     load: async () => stored,
     write: (write, done) => storage.write(write, done),
     close: () => storage.close(),
   })
   const appliedMs = performance.now()
+
   await replica.ready({ deadlineMs: readyTimeoutMs })
   const readyMs = performance.now()
   const { user, system } = process.cpuUsage()
+
   const { writes } = replica.state
   if (writes !== commands) throw new Error(`The replica applied ${writes} of ${commands} commands`)
-  const pause = await turns.end()
+
+  const pause = await pauseMonitor.stop()
   await replica.close()
   return {
-    reading: (loadedMs - beginMs) / 1000,
+    reading: (loadedMs - startMs) / 1000,
     applying: (appliedMs - loadedMs) / 1000,
-    all: (readyMs - beginMs) / 1000,
+    all: (readyMs - startMs) / 1000,
     cpu: (user + system) / 1e6,
     pause,
   }
 }
 
-/** Measures the turns of the event loop until `end` is called. */
-class Turns {
+/** Times every turn of the event loop, from its construction until `stop` is called. */
+class PauseMonitor {
   #longestMs = 0
-  #ended = false
-  readonly #watch = this.#count()
+  #isStopped = false
+  readonly #finished = this.#timeTurns()
 
   /** Returns the longest turn in seconds. */
-  async end(): Promise<number> {
-    this.#ended = true
-    await this.#watch
+  async stop(): Promise<number> {
+    this.#isStopped = true
+    await this.#finished
     return this.#longestMs / 1000
   }
 
-  async #count(): Promise<void> {
-    for (let beginMs = performance.now(); !this.#ended; beginMs = performance.now()) {
+  async #timeTurns(): Promise<void> {
+    while (!this.#isStopped) {
+      const startMs = performance.now()
       await nextTurn()
-      this.#longestMs = Math.max(this.#longestMs, performance.now() - beginMs)
+      this.#longestMs = Math.max(this.#longestMs, performance.now() - startMs)
     }
   }
 }
 
-console.log(JSON.stringify(order === 'fill' ? await fill() : await reopen()))
+const result = action === 'fill' ? await fillLog() : await measureRestart()
+console.log(JSON.stringify(result))

@@ -1,6 +1,8 @@
-// Measures the fastest possible durable write: 4 KiB into a file of constant length, and fdatasync. Argument:
-// a folder. Each line of input is a time in ms. The program measures for this time, and prints the median in
-// µs.
+// Measures the fastest possible durable write, as a baseline: overwriting 4 KiB of a file and calling
+// fdatasync. Each line on stdin says how many milliseconds to measure for, and the response is the median
+// latency in microseconds.
+//
+// Usage: syncs.ts FOLDER
 
 import { fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,23 +10,30 @@ import { createInterface } from 'node:readline'
 import { median } from '../support/figures.ts'
 
 const blockBytes = 4096
-const blocks = 1024
+const blockCount = 1024
 
-const file = openSync(join(process.argv[2] ?? '', 'syncs'), 'w')
-writeSync(file, Buffer.alloc(blocks * blockBytes))
-fdatasyncSync(file)
+// Write the whole file in advance, so that its length never changes during a measurement.
+const fd = openSync(join(process.argv[2] ?? '', 'syncs'), 'w')
+writeSync(fd, Buffer.alloc(blockCount * blockBytes))
+fdatasyncSync(fd)
 
-/** Writes and syncs one block after the other for the given time. Returns the duration of each write. */
-function syncsUs(milliseconds: number): number[] {
+/** Writes and syncs one block at a time, and returns the latency of each. */
+function measureSyncsUs(durationMs: number): number[] {
   const block = Buffer.alloc(blockBytes, 1)
-  const each: number[] = []
-  const endMs = performance.now() + milliseconds
-  for (let beginMs = performance.now(); beginMs < endMs; beginMs = performance.now()) {
-    writeSync(file, block, 0, blockBytes, (each.length % blocks) * blockBytes)
-    fdatasyncSync(file)
-    each.push((performance.now() - beginMs) * 1000)
+  const latenciesUs: number[] = []
+  const endMs = performance.now() + durationMs
+
+  for (let startMs = performance.now(); startMs < endMs; startMs = performance.now()) {
+    const position = (latenciesUs.length % blockCount) * blockBytes
+    writeSync(fd, block, 0, blockBytes, position)
+    fdatasyncSync(fd)
+    latenciesUs.push((performance.now() - startMs) * 1000)
   }
-  return each
+
+  return latenciesUs
 }
 
-for await (const line of createInterface(process.stdin)) console.log(median(syncsUs(Number(line))))
+for await (const line of createInterface(process.stdin)) {
+  const latenciesUs = measureSyncsUs(Number(line))
+  console.log(median(latenciesUs))
+}

@@ -1,5 +1,7 @@
-// Writes to a storage without a replica. The argument is the storage's path. Each line
-// `writes IN_FLIGHT MILLISECONDS` on standard input starts a measurement.
+// Measures the storage backend on its own, by making the writes that a replica would make. The command
+// `writes IN_FLIGHT DURATION_MS` on stdin starts a measurement.
+//
+// Usage: writes.ts DATA_DIRECTORY
 
 import type { Position, StorageRecord, StorageWrite } from '@quorate/core/ports'
 import { beginning, chainAfter } from '@quorate/core/ports'
@@ -8,7 +10,10 @@ import { measureCalls } from '../support/callers.ts'
 import { serveCommands } from '../support/line-program.ts'
 
 const storage = await openStorage({ path: process.argv[2] ?? '' })
+
 const ballot = { number: 1, nodeid: 1, incarnation: 0 } as const
+
+/** The metadata that a replica stores next to its log. Only `certain` and `commit` change between writes. */
 const record: StorageRecord = {
   storeId: 1 as StorageRecord['storeId'],
   source: 1 as StorageRecord['source'],
@@ -22,26 +27,29 @@ const record: StorageRecord = {
   certain: 0,
   commit: 0,
 }
-const payload = Buffer.alloc(100, 1)
-const retained = 10_000
-let end: Position = beginning
 
-/** Writes an entry of 100 bytes together with the record, as a replica does. */
-function write(): Promise<void> {
-  end = { index: end.index + 1, chain: chainAfter(end.chain, payload) }
-  const { index, chain } = end
-  const each: StorageWrite = {
+const payload = Buffer.alloc(100, 1)
+const retainedEntries = 10_000
+let logEnd: Position = beginning
+
+/** Appends one entry and updates the record. Every `retainedEntries` entries, it also trims the log. */
+function appendEntry(): Promise<void> {
+  logEnd = { index: logEnd.index + 1, chain: chainAfter(logEnd.chain, payload) }
+  const { index, chain } = logEnd
+
+  const request: StorageWrite = {
     owner: { group: 'bench', nodeid: 1, machine: 'bench' },
     record: { ...record, certain: index, commit: index },
     append: [{ body: { type: 'tick', timeMs: 0 }, payload, chain }],
-    ...(index % retained === 0 && { forget: index - retained }),
+    ...(index % retainedEntries === 0 && { forget: index - retainedEntries }),
   }
+
   return new Promise((resolve, reject) => {
-    storage.write(each, (error) => (error === undefined ? resolve() : reject(error)))
+    storage.write(request, (error) => (error === undefined ? resolve() : reject(error)))
   })
 }
 
 await serveCommands({
-  writes: (inFlight = 1, milliseconds = 1000) => measureCalls(write, inFlight, milliseconds),
+  writes: (inFlight = 1, durationMs = 1000) => measureCalls(appendEntry, inFlight, durationMs),
 })
 await storage.close()

@@ -1,33 +1,39 @@
-// Runs the configuration store on three nodes.
+// Starts and kills the nodes of the `store` benchmark, each of which is a process of node.ts.
 
 import { join } from 'node:path'
-import type { BenchCluster } from '../support/bench-cluster.ts'
+import type { BenchmarkCluster } from '../support/bench-cluster.ts'
 import { LineProgram, sourceCommand } from '../support/line-program.ts'
 
-const program = new URL('node.ts', import.meta.url)
+const nodeSource = new URL('node.ts', import.meta.url)
 
 export class Stores {
-  readonly #cluster: BenchCluster
+  readonly #cluster: BenchmarkCluster
   readonly #folder: string
   readonly #nodes: Map<number, LineProgram> = new Map()
 
-  /** @param folder for the storages of the nodes */
-  constructor(cluster: BenchCluster, folder: string) {
+  /** @param folder the parent of the nodes' data directories */
+  constructor(cluster: BenchmarkCluster, folder: string) {
     this.#cluster = cluster
     this.#folder = folder
   }
 
-  /** Starts nodes. Resolves when they have joined the group. */
+  /** Starts nodes, and waits until they have joined the group. */
   async start(...nodeids: readonly number[]): Promise<void> {
-    const started = nodeids.map((nodeid) => {
-      const command = sourceCommand(program, join(this.#folder, `node-${nodeid}`))
+    const readyLines = nodeids.map((nodeid) => {
+      const command = sourceCommand(nodeSource, this.dataDir(nodeid))
       const node = new LineProgram(this.#cluster.node(nodeid), command)
       this.#nodes.set(nodeid, node)
-      return node.respond()
+      return node.readLine()
     })
-    await Promise.all(started)
+
+    await Promise.all(readyLines)
   }
 
+  dataDir(nodeid: number): string {
+    return join(this.#folder, `node-${nodeid}`)
+  }
+
+  /** Returns the process of a node that has been started. */
   node(nodeid: number): LineProgram {
     return this.#nodes.get(nodeid) as LineProgram
   }

@@ -1,24 +1,27 @@
-// The nodes of a benchmark: by default three for the servers that it measures, and one more on the same
-// network for the clients. Corosync runs on the servers' nodes if they need it.
+// The cluster that a benchmark runs on: several server nodes, plus one client node on the same network from
+// which the load is generated. Only the server nodes can run Corosync.
 
 import type { CorosyncConf } from '@quorate/testkit'
 import { type ClusterNode, type ClusterOptions, CorosyncCluster, type ImpairOptions } from '@quorate/testkit'
 
-/** Corosync's default token timeout. A shorter one would expire while many programs start at once. */
-export const patientTokenMs = 3000
+/** Corosync's default token timeout. A shorter one would expire while many processes are starting. */
+export const relaxedTokenMs = 3000
 
-/** HTTP limits of our nodes. A bench measures slow answers, and must not fail because of them. */
-export const patientLimits = { deadlineMs: 60_000 }
+/** Limits for Quorate's nodes under which a slow response is measured instead of failing the benchmark. */
+export const relaxedHttpLimits = { deadlineMs: 60_000 }
 
-export interface BenchClusterOptions extends Pick<ClusterOptions, 'tokenMs' | 'crypto' | 'realtime'> {
+export interface BenchmarkClusterOptions extends Pick<ClusterOptions, 'tokenMs' | 'crypto' | 'realtime'> {
+  /** Whether to start Corosync on the server nodes. */
   readonly corosync: boolean
-  /** Default: 3. */
+
+  /** Number of server nodes. Default: 3. */
   readonly servers?: number
-  /** Further changes of corosync.conf. Default: it sets `patientLimits`. */
+
+  /** Makes further changes to corosync.conf. By default, it applies `relaxedHttpLimits`. */
   readonly configure?: (conf: CorosyncConf) => void
 }
 
-export class BenchCluster {
+export class BenchmarkCluster {
   readonly #cluster: CorosyncCluster
 
   private constructor(cluster: CorosyncCluster) {
@@ -28,20 +31,22 @@ export class BenchCluster {
   static async start({
     corosync,
     servers = 3,
-    configure = (conf) => conf.set('quorate.http.deadlineMs', patientLimits.deadlineMs),
+    configure = (conf) => conf.set('quorate.http.deadlineMs', relaxedHttpLimits.deadlineMs),
     ...options
-  }: BenchClusterOptions): Promise<BenchCluster> {
+  }: BenchmarkClusterOptions): Promise<BenchmarkCluster> {
+    const serverIds = Array.from({ length: servers }, (_, index) => index + 1)
+
     const cluster = await CorosyncCluster.start({
       nodes: servers + 1,
       ...options,
-      daemons: corosync ? Array.from({ length: servers }, (_, place) => place + 1) : [],
+      daemons: corosync ? serverIds : [],
       configure(conf) {
-        // Corosync must not know the client's node, which would count for the majority.
+        // Remove the client node, which comes last, so that it does not count toward the majority.
         conf.sections('nodelist')[0]?.entries.pop()
         configure(conf)
       },
     })
-    return new BenchCluster(cluster)
+    return new BenchmarkCluster(cluster)
   }
 
   node(id: number): ClusterNode {
@@ -58,12 +63,12 @@ export class BenchCluster {
 
   /** Delays or drops packets between the servers, in each direction. */
   impair(options: ImpairOptions): Promise<void> {
-    const servers = this.servers.map(({ id }) => id)
-    return this.#cluster.impair({ from: servers, to: servers, ...options })
+    const serverIds = this.servers.map(({ id }) => id)
+    return this.#cluster.impair({ from: serverIds, to: serverIds, ...options })
   }
 
-  /** 0 removes the delay. */
-  delay(delayMs: number): Promise<void> {
+  /** Sets the one-way delay between the servers. A delay of 0 removes all impairments. */
+  setDelay(delayMs: number): Promise<void> {
     return delayMs === 0 ? this.#cluster.unimpair() : this.impair({ delayMs })
   }
 

@@ -1,64 +1,92 @@
-// Measures calls: throughput, latency and processor time with a fixed number of calls in flight.
+// Generates load and measures it. A caller is a loop that starts its next call when the previous one has
+// returned, so the number of callers is the maximum number of calls in flight.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quantile } from './figures.ts'
 
-export interface Measured {
+export interface CallStats {
   readonly count: number
   readonly perSecond: number
   readonly p50Us: number
   readonly p99Us: number
-  /** Longest time without an answer. */
+
+  /** Longest time during which no call returned. */
   readonly gapMs: number
-  /** Processor time of this process per call. */
+
+  /** CPU time that this process used per call. */
   readonly cpuUs: number
 }
 
-/** @param perSecond maximum number of calls that begin in a second. Default: no limit */
+/**
+ * Repeats `call` for `durationMs`, and then waits for the calls that are still in flight.
+ *
+ * @param call receives the index of its caller
+ * @param perSecond maximum rate at which calls start, across all callers
+ */
 export async function measureCalls(
   call: (caller: number) => Promise<unknown>,
-  inFlight: number,
-  milliseconds: number,
+  callers: number,
+  durationMs: number,
   perSecond: number = Number.POSITIVE_INFINITY,
-): Promise<Measured> {
+): Promise<CallStats> {
   const latenciesMs: number[] = []
-  const beginMs = performance.now()
-  const cpu = process.cpuUsage()
-  const endMs = beginMs + milliseconds
-  let lastMs = beginMs
+  const startMs = performance.now()
+  const cpuAtStart = process.cpuUsage()
+  const endMs = startMs + durationMs
+  let lastReturnMs = startMs
   let gapMs = 0
-  let begun = 0
-  const goOn = async (_: unknown, caller: number): Promise<void> => {
-    for (;;) {
-      let nowMs = performance.now()
-      const dueMs = Math.max(nowMs, beginMs + (1000 * begun++) / perSecond)
-      // The first call is always made, even if this process was paused for the whole time.
-      if (dueMs >= endMs && begun > 1) return
+  let scheduledCalls = 0
+
+  async function runCaller(caller: number): Promise<void> {
+    while (true) {
+      const nowMs = performance.now()
+      const dueMs = Math.max(nowMs, startMs + (1000 * scheduledCalls) / perSecond)
+      scheduledCalls += 1
+
+      // Always make the first call, so that there is a result even if this process was paused throughout.
+      if (dueMs >= endMs && scheduledCalls > 1) return
       if (dueMs > nowMs) await sleep(dueMs - nowMs)
+
       const sentMs = performance.now()
       await call(caller)
-      nowMs = performance.now()
-      latenciesMs.push(nowMs - sentMs)
-      gapMs = Math.max(gapMs, nowMs - lastMs)
-      lastMs = nowMs
+      const returnMs = performance.now()
+
+      latenciesMs.push(returnMs - sentMs)
+      gapMs = Math.max(gapMs, returnMs - lastReturnMs)
+      lastReturnMs = returnMs
     }
   }
-  await Promise.all(Array.from({ length: inFlight }, goOn))
-  const { user, system } = process.cpuUsage(cpu)
+
+  await Promise.all(Array.from({ length: callers }, (_, caller) => runCaller(caller)))
+
+  const { user, system } = process.cpuUsage(cpuAtStart)
+  const elapsedMs = performance.now() - startMs
+  const count = latenciesMs.length
   return {
-    count: latenciesMs.length,
-    perSecond: (latenciesMs.length / (performance.now() - beginMs)) * 1000,
+    count,
+    perSecond: (count / elapsedMs) * 1000,
     p50Us: quantile(latenciesMs, 0.5) * 1000,
     p99Us: quantile(latenciesMs, 0.99) * 1000,
     gapMs,
-    cpuUs: (user + system) / latenciesMs.length,
+    cpuUs: (user + system) / count,
   }
 }
 
-/** Runs `callers` loops at once. Each loop repeats `call` until `call` returns false. */
-export async function inParallel(callers: number, call: () => Promise<boolean>): Promise<void> {
-  const goOn = async (): Promise<void> => {
-    while (await call()) {}
+/** Makes one call for each index from 0 up to `count`, with at most `callers` calls in flight. */
+export async function repeatConcurrently(
+  count: number,
+  callers: number,
+  call: (index: number) => Promise<unknown>,
+): Promise<void> {
+  let nextIndex = 0
+
+  async function runCaller(): Promise<void> {
+    while (nextIndex < count) {
+      const index = nextIndex
+      nextIndex += 1
+      await call(index)
+    }
   }
-  await Promise.all(Array.from({ length: callers }, goOn))
+
+  await Promise.all(Array.from({ length: callers }, runCaller))
 }

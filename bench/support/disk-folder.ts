@@ -1,16 +1,22 @@
-// A temporary folder on a real disk. In memory (tmpfs) a sync costs nothing, so measuring it would say
-// nothing.
-
 import { statfsSync } from 'node:fs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 
-const tmpfs = 0x01021994
+/** `TMPFS_MAGIC` in statfs(2). */
+const tmpfsType = 0x01021994
 
-/** @throws {Error} temporary files are kept in memory */
-export function diskFolder(): string {
+/**
+ * Creates a temporary folder on a real disk.
+ *
+ * @throws {Error} if temporary files are kept in memory, where syncs are free and the results would be
+ * meaningless
+ */
+export function createDiskFolder(): string {
   const folder = temporaryFolder('bench')
-  if (statfsSync(folder).type !== tmpfs) return folder
-  throw new Error(
-    `${folder} is in memory (tmpfs), but this benchmark measures syncs. Set TMPDIR to a folder on a disk.`,
-  )
+  if (statfsSync(folder).type === tmpfsType) {
+    throw new Error(
+      `${folder} is in memory (tmpfs), but this benchmark measures syncs. Set TMPDIR to a folder on a disk.`,
+    )
+  }
+
+  return folder
 }

@@ -1,26 +1,39 @@
+// Polls for something that a benchmark has to wait for, such as a server that is still starting.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 
-const pauseMs = 5
-/** Time limit of each wait. It only catches hangs: the tests run the benches on busy hosts. */
+const pollIntervalMs = 5
+
+/**
+ * This timeout is only meant to catch hangs. It is generous because tests run the benchmarks on busy hosts.
+ */
 export const timeoutMs = 300_000
 
 /**
- * Repeats `look` until it returns a value other than `undefined`. Returns this value.
+ * Returns the first result of `poll`, retrying for as long as it throws or returns `undefined`.
  *
- * @throws {Error} `look` found nothing within `timeoutMs`; its last error is the cause
+ * @param description completes the error message "Waited … ms for"
+ * @throws {Error} after `timeoutMs`, with the last error from `poll` as its cause
  */
-export async function eventually<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
-  const endMs = performance.now() + timeoutMs
-  let cause: unknown
-  while (performance.now() < endMs) {
+export async function eventually<T>(description: string, poll: () => Promise<T | undefined>): Promise<T> {
+  const deadlineMs = performance.now() + timeoutMs
+  let lastError: unknown
+
+  while (performance.now() < deadlineMs) {
     try {
-      const found = await look()
-      if (found !== undefined) return found
+      const result = await poll()
+      if (result !== undefined) return result
     } catch (error) {
-      cause = error
+      lastError = error
     }
-    await sleep(pauseMs)
+    await sleep(pollIntervalMs)
   }
-  const reason = cause instanceof Error ? `: ${cause.message}` : ''
-  throw new Error(`Waited ${timeoutMs} ms for ${what}${reason}`, { cause })
+
+  const reason = lastError instanceof Error ? `: ${lastError.message}` : ''
+  throw new Error(`Waited ${timeoutMs} ms for ${description}${reason}`, { cause: lastError })
+}
+
+/** Like `eventually`, but waits for a condition to become true. */
+export function eventuallyTrue(description: string, condition: () => Promise<boolean>): Promise<true> {
+  return eventually<true>(description, async () => ((await condition()) ? true : undefined))
 }

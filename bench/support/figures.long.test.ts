@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { figure, ratio } from './figures.ts'
+import { medianRow, ratioRow } from './figures.ts'
 
-test('a figure has the median and the range of its values', () => {
-  equal(figure('write_us', [9, 3, 5], 'µs'), {
+test('a result has the median and the range of its values', () => {
+  equal(medianRow('write_us', [9, 3, 5], 'µs'), {
     name: 'write_us',
     value: 5,
     unit: 'µs',
@@ -14,8 +14,8 @@ test('a figure has the median and the range of its values', () => {
 })
 
 test('a ratio compares values that were measured in the same trial of a benchmark', () => {
-  equal(ratio('ours', [2, 20, 2], [1, 10, 4]).range, [0.5, 2])
-  equal(ratio('ours', [2, 20, 2], [1, 10, 4]).value, 2)
+  equal(ratioRow('ours', [2, 20, 2], [1, 10, 4]).range, [0.5, 2])
+  equal(ratioRow('ours', [2, 20, 2], [1, 10, 4]).value, 2)
 })
 
 test.run()

@@ -1,52 +1,64 @@
-// Makes the rows of a benchmark's results. A figure that was measured several times gets its median and
-// range.
+// Turns measurements into the rows of a benchmark's results. Most measurements are repeated, and each
+// repetition is called a trial.
 
 import type { Row } from '../../scripts/bench/bench.ts'
 
-/** A row with one value. Lower is better by default. */
+/** Creates a row for a single value. */
 export function row(name: string, value: number, unit: string, better: Row['better'] = 'lower'): Row {
   return { name, value, unit, better }
 }
 
-/** A row with the median and the range of the values. Lower is better by default. */
-export function figure(
+/** Creates a row with the median of the trials and, if there are several, their range. */
+export function medianRow(
   name: string,
-  values: readonly number[],
+  trials: readonly number[],
   unit: string,
   better: Row['better'] = 'lower',
 ): Row {
-  const middle = row(name, median(values), unit, better)
-  return values.length < 2
-    ? middle
-    : { ...middle, range: [Math.min(...values), Math.max(...values)], trials: values }
+  const result = row(name, median(trials), unit, better)
+  if (trials.length < 2) return result
+
+  return { ...result, range: [Math.min(...trials), Math.max(...trials)], trials }
 }
 
 /**
- * A row with the ratio of two figures. Each of `values` is divided by the value at the same place in
- * `others`. If the host was slow while both were measured, their ratio hardly changes.
+ * Creates a row that compares a measurement with a baseline. The two are divided trial by trial, so that the
+ * ratio hardly changes if the host was slow during one of the trials.
  */
-export function ratio(
+export function ratioRow(
   name: string,
-  values: readonly number[],
-  others: readonly number[],
+  trials: readonly number[],
+  baseline: readonly number[],
   better: Row['better'] = 'lower',
 ): Row {
-  return figure(
-    name,
-    values.map((value, trial) => value / (others[trial] as number)),
-    '×',
-    better,
-  )
+  return medianRow(name, divideTrials(trials, baseline), '×', better)
 }
 
-/** Returns the value below which `part` (0 to 1) of the values lie. */
-export function quantile(values: readonly number[], part: number): number {
+/** Divides each trial's value by the baseline's value from the same trial. */
+export function divideTrials(trials: readonly number[], baseline: readonly number[]): number[] {
+  return trials.map((value, trial) => value / (baseline[trial] as number))
+}
+
+/** Subtracts the baseline's value from the same trial from each trial's value. */
+export function subtractTrials(trials: readonly number[], baseline: readonly number[]): number[] {
+  return trials.map((value, trial) => value - (baseline[trial] as number))
+}
+
+/** Returns one field of every trial. */
+export function pluck<T, K extends keyof T>(trials: readonly T[], field: K): T[K][] {
+  return trials.map((trial) => trial[field])
+}
+
+/** Returns the value below which the given fraction (0 to 1) of the values lie. */
+export function quantile(values: readonly number[], fraction: number): number {
   if (values.length === 0) throw new RangeError('A quantile needs at least one value.')
+
   const sorted = Float64Array.from(values).sort()
-  return sorted[Math.min(Math.floor(part * sorted.length), sorted.length - 1)] as number
+  const index = Math.min(Math.floor(fraction * sorted.length), sorted.length - 1)
+  return sorted[index] as number
 }
 
-/** If the number of values is even, returns the upper of the two in the middle. */
+/** For an even number of values, returns the higher of the two in the middle. */
 export function median(values: readonly number[]): number {
   return quantile(values, 0.5)
 }

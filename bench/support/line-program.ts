@@ -1,5 +1,8 @@
-// Runs programs that execute commands on a node of a cluster: one line in, one line out. `LineProgram` starts
-// a program and sends it commands. The program itself calls `serveCommands`.
+// Controls the child processes that a benchmark runs on the nodes of a cluster.
+//
+// They speak a line-based protocol. The child prints one line when it is ready, and then responds to each
+// command on stdin with one line on stdout. A command is a name followed by numbers, such as `write 64 1000`.
+// `LineProgram` is the parent's side of this protocol, and `serveCommands` is the child's.
 
 import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process'
 import { on, once } from 'node:events'
@@ -8,64 +11,90 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
 
-const scheduling = ['chrt', '--rr', '99'] as const
+/** An executable, followed by its arguments. */
+export type CommandLine = readonly [string, ...string[]]
+
+/** A prefix for a command line that sets the scheduling priority of the process. */
+export type Priority = readonly string[]
+
+export const normalPriority: Priority = []
+
 /**
- * Command that starts a program with the real-time priority of corosync's daemons, so that neither the
- * daemons nor other work take its processor time. Empty if this process may not use real-time priorities.
- * Also empty in `npm run test:all`, where the programs would starve the other tests.
+ * False without the necessary permission, and during `npm run test:all`, where it would starve other tests.
  */
-export const realTime: readonly string[] =
-  process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', [...scheduling.slice(1), 'true']).status === 0
-    ? scheduling
-    : []
+export const canUseRealTime: boolean =
+  process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', ['--rr', '99', 'true']).status === 0
 
-/** Scheduling of the programs. Benches print it next to the versions of the software that they measure. */
-export const schedulingClass: string = realTime.join(' ') || 'as any other process'
+/**
+ * The real-time priority of the Corosync daemons, if available. It keeps both the daemons and unrelated work
+ * from taking CPU time away from the process being measured.
+ */
+export const highestPriority: Priority = canUseRealTime ? ['chrt', '--rr', '99'] : normalPriority
 
-/** Unit of processor time in /proc. */
-const tickMs = 10
+/**
+ * Describes `highestPriority`. Benchmarks print it next to the versions of the software that they measure.
+ */
+export const schedulingClass: string = canUseRealTime ? highestPriority.join(' ') : 'as any other process'
 
-/** Returns the processor time that a process has taken since its start, in ms. */
-export function readCpuMs(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // The second field is the program's name in parentheses, which may contain spaces.
-  const fields = stat.slice(stat.lastIndexOf(')')).split(' ')
-  return (Number(fields[12]) + Number(fields[13])) * tickMs
+export function withPriority(priority: Priority, commandLine: CommandLine): CommandLine {
+  const [executable, ...args] = priority
+  return executable === undefined ? commandLine : [executable, ...args, ...commandLine]
 }
 
-/** A command line. The program comes first. */
-export type Command = readonly [string, ...string[]]
-
-/** Returns the command that runs a TypeScript file in the same way as this program. */
-export function sourceCommand(source: URL, ...args: readonly string[]): Command {
+/** Returns a command line that runs a TypeScript file with the same Node.js and options as this process. */
+export function sourceCommand(source: URL, ...args: readonly string[]): CommandLine {
   return [process.execPath, ...process.execArgv, fileURLToPath(source), ...args]
 }
 
 /**
- * Returns the command that runs `quorate`: the built program, or its source if this program uses the sources.
+ * Returns a command line that runs `quorate`: from source if this process does, and otherwise from the build.
  */
-export function quorateCommand(...args: readonly string[]): Command {
+export function quorateCommand(...args: readonly string[]): CommandLine {
   const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
   return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
+}
+
+/** Unit of CPU time in /proc. */
+const tickMs = 10
+
+/** Returns the CPU time that a process has used since it started. */
+export function readCpuMs(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+
+  // Count the fields from the end of the process name, which is in parentheses and may contain spaces.
+  const fields = stat.slice(stat.lastIndexOf(')')).split(' ')
+  const userTicks = Number(fields[12])
+  const systemTicks = Number(fields[13])
+  return (userTicks + systemTicks) * tickMs
 }
 
 export class LineProgram {
   readonly #child: ChildProcessWithoutNullStreams
   readonly #lines: AsyncIterator<string[]>
-  /** Resolves when the program has ended and its whole output was read. */
-  readonly #ended: Promise<unknown[]>
+
+  /** Resolves when the process has exited and all of its output has been read. */
+  readonly #closed: Promise<unknown[]>
+
   #stderr = ''
 
-  /** @param scheduling command that sets the priority; empty for the normal one */
-  constructor(node: ClusterNode, command: Command, scheduling: readonly string[] = realTime) {
-    const [program, ...args] = [...scheduling, ...command] as unknown as Command
-    this.#child = node.spawn(program, args)
-    // Unlike the iterator of `readline`, this never pauses the pipe. A node would stop if nobody read its
+  /** Starts a process, and waits for the line that says that it is ready. */
+  static async start(node: ClusterNode, commandLine: CommandLine, priority?: Priority): Promise<LineProgram> {
+    const program = new LineProgram(node, commandLine, priority)
+    await program.readLine()
+    return program
+  }
+
+  /** Starts a process without waiting for it. */
+  constructor(node: ClusterNode, commandLine: CommandLine, priority: Priority = highestPriority) {
+    const [executable, ...args] = withPriority(priority, commandLine)
+    this.#child = node.spawn(executable, args)
+
+    // Unlike readline's own iterator, `on` never pauses the pipe. A server would stall if nobody read its
     // log.
     this.#lines = on(createInterface(this.#child.stdout), 'line', { close: ['close'] })
-    this.#ended = once(this.#child, 'close')
-    this.#child.stderr.on('data', (text: Buffer) => {
-      this.#stderr += text.toString()
+    this.#closed = once(this.#child, 'close')
+    this.#child.stderr.on('data', (chunk: Buffer) => {
+      this.#stderr += chunk.toString()
     })
   }
 
@@ -73,58 +102,57 @@ export class LineProgram {
     return this.#child.pid as number
   }
 
-  /** Processor time that the program has taken since its start, in ms. */
-  get cpuMs(): number {
-    return readCpuMs(this.pid)
-  }
-
   /**
-   * Returns the next line that the program prints.
+   * Returns the next line that the process prints.
    *
-   * @throws {Error} the program has ended; the message contains its stderr
+   * @throws {Error} if the process has exited. The message includes its stderr.
    */
-  async respond(): Promise<string> {
+  async readLine(): Promise<string> {
     const { value, done } = await this.#lines.next()
     if (done !== true) return value[0] as string
-    const [code, signal] = await this.#ended
-    throw new Error(
-      `A process has exited (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
-    )
+
+    const [code, signal] = await this.#closed
+    const reason = signal ?? `exit code ${code}`
+    throw new Error(`A process has exited (${reason}): ${this.#stderr || 'no error output'}`)
   }
 
-  ask(command: string): Promise<string> {
+  /** Sends a command, and returns the raw response. */
+  request(command: string): Promise<string> {
     this.#child.stdin.write(`${command}\n`)
-    return this.respond()
+    return this.readLine()
   }
 
-  /** Sends a command to a program that uses `serveCommands`, and returns the result. */
+  /** Sends a command, and parses the response as JSON. */
   async call<T>(command: string): Promise<T> {
-    return JSON.parse(await this.ask(command)) as T
+    return JSON.parse(await this.request(command)) as T
   }
 
-  /** Closes the program's input, and waits for its end. */
-  async end(): Promise<void> {
+  /** Closes stdin, and waits for the process to exit. */
+  async stop(): Promise<void> {
     this.#child.stdin.end()
-    await this.#ended
+    await this.#closed
   }
 
-  /** Sends SIGKILL, and waits for the end. */
+  /** Sends SIGKILL, and waits for the process to exit. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL')
-    await this.#ended
+    await this.#closed
   }
 }
 
-/** Functions by command name. They receive the numbers that follow the name. */
-export type Commands = Readonly<Record<string, (...values: number[]) => unknown>>
+/** Handlers by command name. Each receives the numbers that follow the name. */
+export type Commands = Readonly<Record<string, (...args: number[]) => unknown>>
 
-/** Prints `ready`, and then executes commands until stdin ends. Prints each result as a line of JSON. */
+/** Prints `ready`, and then executes commands until stdin is closed. Prints each result as a line of JSON. */
 export async function serveCommands(commands: Commands): Promise<void> {
   console.log('ready')
+
   for await (const line of createInterface(process.stdin)) {
-    const [name = '', ...values] = line.split(' ')
-    const command = commands[name]
-    if (command === undefined) throw new Error(`Not a command: ${line}`)
-    console.log(JSON.stringify((await command(...values.map(Number))) ?? null))
+    const [name = '', ...args] = line.split(' ')
+    const handler = commands[name]
+    if (handler === undefined) throw new Error(`Not a command: ${line}`)
+
+    const result = await handler(...args.map(Number))
+    console.log(JSON.stringify(result ?? null))
   }
 }

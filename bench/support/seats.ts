@@ -1,4 +1,4 @@
-// Entries for the tables of the benches.
+// Sample data for the benchmarks that need a large table: seat reservations, each derived from an index.
 
 export interface Seat {
   readonly holder: string
@@ -8,19 +8,27 @@ export interface Seat {
   readonly note: string
 }
 
-/** Consecutive places have keys that are far apart, so that each access reaches another part of the tree. */
-export function keyOf(place: number): string {
-  return `seat-${String((place * 7_368_787) % 1_000_003).padStart(9, '0')}`
+/** A prime, so that every index below it gets a different key. */
+const keyCount = 1_000_003
+const keyStride = 7_368_787
+const customerCount = 100_000
+const firstSaleMs = 1.7e12
+
+/** Pads a seat so that it takes up 200 bytes in a snapshot, including its key. */
+const noteLength = 115
+
+/** Consecutive indexes get keys that are far apart, so that each access hits a different part of the tree. */
+export function seatKey(index: number): string {
+  const seatNumber = (index * keyStride) % keyCount
+  return `seat-${String(seatNumber).padStart(9, '0')}`
 }
 
-/** An entry takes 200 bytes in a snapshot, including its key. */
-export function seatOf(place: number): Seat {
-  const holder = `customer-${String(place % 100_000).padStart(6, '0')}`
+export function createSeat(index: number): Seat {
   return {
-    holder,
-    paid: place % 3 === 0,
-    cents: 1000 + place,
-    atMs: 1.7e12 + place + 0.5,
-    note: 'n'.repeat(115),
+    holder: `customer-${String(index % customerCount).padStart(6, '0')}`,
+    paid: index % 3 === 0,
+    cents: 1000 + index,
+    atMs: firstSaleMs + index + 0.5,
+    note: 'n'.repeat(noteLength),
   }
 }

@@ -1,4 +1,5 @@
-// The state of one replica, with one table. Log entries are applied to it directly, without a group.
+// The replicated state for the `tables` benchmark: a box office with one table of seats. Log entries are
+// built here and applied directly, so that no networking or consensus is measured.
 
 import { type Incarnation, Table } from '@quorate/core'
 import {
@@ -8,9 +9,9 @@ import {
   noBallot,
   ReplicatedState,
 } from '@quorate/core/internal/simulation'
-import { keyOf, type Seat, seatOf } from '../support/seats.ts'
+import { createSeat, type Seat, seatKey } from '../support/seats.ts'
 
-interface Span {
+interface SeatRange {
   readonly from: number
   readonly count: number
 }
@@ -20,12 +21,15 @@ const machine = defineMachine({
   version: 1,
   initial: () => ({ seats: new Table<Seat>(), sold: 0 }),
   reducers: {
-    sell(state, { place, seat }: { place: number; seat: Seat }) {
-      state.seats.set(keyOf(place), seat)
+    sell(state, { index, seat }: { index: number; seat: Seat }) {
+      state.seats.set(seatKey(index), seat)
       state.sold += 1
     },
-    fill(state, { from, count }: Span) {
-      for (let place = from; place < from + count; place++) state.seats.set(keyOf(place), seatOf(place))
+
+    fill(state, { from, count }: SeatRange) {
+      for (let index = from; index < from + count; index++) {
+        state.seats.set(seatKey(index), createSeat(index))
+      }
     },
   },
 })
@@ -33,12 +37,15 @@ const machine = defineMachine({
 const origin = 1 as Incarnation
 
 export class BoxOffice {
-  /** Without the determinism guard, as in production. */
+  /** The determinism guard is off, as in production. */
   readonly replicated = new ReplicatedState(machine, { guard: false })
-  #number = 1
 
-  begin(): this {
+  #nextCommandNumber = 1
+
+  /** Applies the first log entry, which creates a group with one member. Call this before any command. */
+  initialize(): void {
     const member = { nodeid: 1, pid: 1, incarnation: origin }
+
     this.#apply({
       type: 'view',
       ballot: { number: 1, nodeid: 1, incarnation: origin },
@@ -52,7 +59,6 @@ export class BoxOffice {
       clocks: [],
       guard: false,
     })
-    return this
   }
 
   /** Sets `count` entries of the table with one command. */
@@ -60,17 +66,29 @@ export class BoxOffice {
     this.#applyCommands([encodeCommand('fill', { from, count })])
   }
 
-  /** Sets `count` entries of the table, each with a command of its own. */
+  /** Sets `count` entries of the table, each with a separate command. */
   sell(from: number, count: number): void {
-    const sold = Array.from({ length: count }, (_, at) => ({ place: from + at, seat: seatOf(from + at) }))
-    this.#applyCommands(sold.map((input) => encodeCommand('sell', input)))
+    const sales = Array.from({ length: count }, (_, offset) => ({
+      index: from + offset,
+      seat: createSeat(from + offset),
+    }))
+    this.#applyCommands(sales.map((input) => encodeCommand('sell', input)))
   }
 
   #applyCommands(commands: readonly Uint8Array[]): void {
-    const first = this.#number
-    this.#number += commands.length
-    const numbers = { session: 1, first, count: commands.length, lowest: first }
-    this.#apply({ type: 'commands', origin, ...numbers, timeMs: 1, commands: Buffer.concat(commands) })
+    const first = this.#nextCommandNumber
+    this.#nextCommandNumber += commands.length
+
+    this.#apply({
+      type: 'commands',
+      origin,
+      session: 1,
+      first,
+      count: commands.length,
+      lowest: first,
+      timeMs: 1,
+      commands: Buffer.concat(commands),
+    })
   }
 
   #apply(body: EntryBody): void {

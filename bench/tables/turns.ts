@@ -1,58 +1,73 @@
-// Measures turns of the event loop, by the clock and in processor time. Processor time does not count other
-// work on the host. For a single turn, only the main thread counts. Totals and times per call include all
-// threads, such as the garbage collector's.
+// Times work that is spread over turns of the event loop, both in wall-clock time and in CPU time, which is
+// not affected by other work on the host.
+//
+// The CPU time of a single turn covers only the main thread. Totals and per-call times cover all threads,
+// including the garbage collector's.
 
 import { readFileSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { quantile } from '../support/figures.ts'
 
-export interface Turns {
+/** The first field in this file is the main thread's CPU time in nanoseconds. */
+const schedstatPath = `/proc/self/task/${process.pid}/schedstat`
+
+export interface TurnStats {
   readonly seconds: number
   readonly cpuSeconds: number
-  /** Longest turn by the clock. */
+
+  /** Longest turn in wall-clock time. */
   readonly longestMs: number
-  /** Longest turn in processor time of the main thread. */
+
+  /** Longest turn in CPU time of the main thread. */
   readonly longestCpuMs: number
+
   readonly p99CpuMs: number
 }
 
-/** @param turn the work of one turn; returns whether it was the last */
-export async function takeTurns(turn: () => boolean): Promise<Turns> {
-  const beginMs = performance.now()
-  const beginCpuMs = cpuMs()
+/** Calls `step` once per turn of the event loop, until it returns true to say that the work is done. */
+export async function measureTurns(step: () => boolean): Promise<TurnStats> {
+  const startMs = performance.now()
+  const startCpuMs = readProcessCpuMs()
+  const turnsCpuMs: number[] = []
   let longestMs = 0
-  const eachCpuMs: number[] = []
-  for (let isLast = false; !isLast; await nextTurn()) {
-    const turnMs = performance.now()
-    const turnCpuMs = threadCpuMs()
-    isLast = turn()
-    eachCpuMs.push(threadCpuMs() - turnCpuMs)
-    longestMs = Math.max(longestMs, performance.now() - turnMs)
+  let isDone = false
+
+  while (!isDone) {
+    const turnStartMs = performance.now()
+    const turnStartCpuMs = readMainThreadCpuMs()
+    isDone = step()
+    turnsCpuMs.push(readMainThreadCpuMs() - turnStartCpuMs)
+    longestMs = Math.max(longestMs, performance.now() - turnStartMs)
+
+    await nextTurn()
   }
-  const seconds = (performance.now() - beginMs) / 1000
-  const longestCpuMs = quantile(eachCpuMs, 1)
-  const p99CpuMs = quantile(eachCpuMs, 0.99)
-  return { seconds, cpuSeconds: (cpuMs() - beginCpuMs) / 1000, longestMs, longestCpuMs, p99CpuMs }
+
+  return {
+    seconds: (performance.now() - startMs) / 1000,
+    longestMs,
+    longestCpuMs: quantile(turnsCpuMs, 1),
+    p99CpuMs: quantile(turnsCpuMs, 0.99),
+    cpuSeconds: (readProcessCpuMs() - startCpuMs) / 1000,
+  }
 }
 
-/** Returns the processor time per call in ns. */
-export function cpuNanosecondsEach(count: number, call: (place: number) => unknown): number {
-  const beginMs = cpuMs()
-  for (let place = 0; place < count; place++) call(place)
-  return ((cpuMs() - beginMs) * 1e6) / count
+/** Makes `count` calls in a row, and returns the mean CPU time of a call. */
+export function measureCpuNs(count: number, call: (index: number) => unknown): number {
+  const startCpuMs = readProcessCpuMs()
+  for (let index = 0; index < count; index++) call(index)
+
+  return ((readProcessCpuMs() - startCpuMs) * 1e6) / count
 }
 
-function cpuMs(): number {
+function readProcessCpuMs(): number {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1000
 }
 
-const schedstat = `/proc/self/task/${process.pid}/schedstat`
-
-/**
- * Returns the processor time of the main thread. The call of `process.cpuUsage` makes Linux update this time.
- */
-function threadCpuMs(): number {
+function readMainThreadCpuMs(): number {
+  // Called for its side effect, which is that Linux brings the thread's statistics up to date.
   process.cpuUsage()
-  return Number(readFileSync(schedstat, 'latin1').split(' ')[0]) / 1e6
+
+  const cpuNs = Number(readFileSync(schedstatPath, 'latin1').split(' ')[0])
+  return cpuNs / 1e6
 }

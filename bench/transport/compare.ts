@@ -1,19 +1,20 @@
 // Measures our transport and the C program in turn, for several trials. Their speeds are compared within each
 // trial, so it hardly matters if the host is slow for some time.
 
-import { median, quantile } from '../support/figures.ts'
+import { divideTrials, median, pluck, quantile } from '../support/figures.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * `node` is our transport with its defaults. `unpacked` sends each message as a CPG message of its own, like
- * the peers in C.
+ * - `node`: our transport with its defaults, which packs small messages into one CPG message.
+ * - `unpacked`: our transport with packing turned off.
+ * - `c`: the C program, which does not pack either.
  */
 export type Kind = 'node' | 'unpacked' | 'c'
 
-/** The peers to compare. Without a C compiler there are only ours. */
+/** The peers to compare. `c` is missing if there is no C compiler. */
 export type Contestants = Readonly<Partial<Record<Kind, Peers>>>
 
-/** A message size, and the number of messages in flight at which the peers in C are fastest. */
+/** A message size, and the number of messages in flight at which the C peers are fastest. */
 export interface Load {
   readonly bytes: number
   readonly window: number
@@ -27,36 +28,39 @@ export interface Effort {
   readonly roundTripMs: number
 }
 
-/** The result of one kind of peers. */
-export interface Result<Figure> {
+export interface Result<Value> {
   readonly kind: Kind
+
   /** Median of all trials. */
-  readonly figure: Figure
+  readonly value: Value
+
   /**
-   * The figure (for round trips, the p50) divided by that of the peers in C, as the median of all trials.
-   * `undefined` without peers in C.
+   * Median ratio to the C peers, or `undefined` if they did not run. Round trips are compared by their p50.
    */
-  readonly ratio: number | undefined
+  readonly ratioToC: number | undefined
 }
 
-/** Quantiles in µs. */
 export interface RoundTrips {
-  readonly p50: number
-  readonly p99: number
+  readonly p50Us: number
+  readonly p99Us: number
 }
 
-/** Compares the messages per second. */
+/** Compares the number of messages per second. */
 export async function compareThroughput(
   contestants: Contestants,
   { bytes, window }: Load,
   { trials, warmUpMs, throughputMs }: Effort,
 ): Promise<Result<number>[]> {
-  await inTurns(contestants, 1, (peers) => peers.throughput(bytes, window, warmUpMs))
-  const runs = await inTurns(contestants, trials, (peers) => peers.throughput(bytes, window, throughputMs))
-  return [...runs].map(([kind, figures]) => ({
+  await runTrials(contestants, 1, (peers) => peers.measureThroughput(bytes, window, warmUpMs))
+  const ratesByKind = await runTrials(contestants, trials, (peers) =>
+    peers.measureThroughput(bytes, window, throughputMs),
+  )
+
+  const baseline = ratesByKind.get('c') ?? []
+  return [...ratesByKind].map(([kind, rates]) => ({
     kind,
-    figure: median(figures),
-    ratio: medianRatio(figures, runs.get('c')),
+    value: median(rates),
+    ratioToC: medianRatio(rates, baseline),
   }))
 }
 
@@ -65,34 +69,40 @@ export async function compareRoundTrips(
   bytes: number,
   { trials, roundTripMs }: Effort,
 ): Promise<Result<RoundTrips>[]> {
-  const runs = await inTurns(contestants, trials, async (peers) => {
-    const samples = await peers.roundTripsUs(bytes, roundTripMs)
-    return { p50: quantile(samples, 0.5), p99: quantile(samples, 0.99) }
+  const roundTripsByKind = await runTrials(contestants, trials, async (peers) => {
+    const samplesUs = await peers.measureRoundTripsUs(bytes, roundTripMs)
+    return { p50Us: quantile(samplesUs, 0.5), p99Us: quantile(samplesUs, 0.99) }
   })
-  const p50s = (figures: readonly RoundTrips[] = []) => figures.map(({ p50 }) => p50)
-  return [...runs].map(([kind, figures]) => ({
+
+  const baseline = roundTripsByKind.get('c') ?? []
+  return [...roundTripsByKind].map(([kind, roundTrips]) => ({
     kind,
-    figure: { p50: median(p50s(figures)), p99: median(figures.map(({ p99 }) => p99)) },
-    ratio: medianRatio(p50s(figures), p50s(runs.get('c'))),
+    value: { p50Us: median(pluck(roundTrips, 'p50Us')), p99Us: median(pluck(roundTrips, 'p99Us')) },
+    ratioToC: medianRatio(pluck(roundTrips, 'p50Us'), pluck(baseline, 'p50Us')),
   }))
 }
 
-/** Measures each kind in each trial. Each trial begins with another kind. */
-async function inTurns<T>(
+/** Measures every contestant once per trial, and rotates the order so that they take turns going first. */
+async function runTrials<T>(
   contestants: Contestants,
   trials: number,
   measure: (peers: Peers) => Promise<T>,
 ): Promise<Map<Kind, T[]>> {
-  const order = Object.entries(contestants) as [Kind, Peers][]
-  const runs = new Map<Kind, T[]>(order.map(([kind]) => [kind, []]))
+  const kinds = Object.keys(contestants) as Kind[]
+  const resultsByKind = new Map<Kind, T[]>(kinds.map((kind) => [kind, []]))
+
   for (let trial = 0; trial < trials; trial++) {
-    for (const [kind, peers] of order) runs.get(kind)?.push(await measure(peers))
-    order.push(...order.splice(0, 1))
+    for (let turn = 0; turn < kinds.length; turn++) {
+      const kind = kinds[(trial + turn) % kinds.length] as Kind
+      const result = await measure(contestants[kind] as Peers)
+      resultsByKind.get(kind)?.push(result)
+    }
   }
-  return runs
+
+  return resultsByKind
 }
 
-function medianRatio(figures: readonly number[], reference: readonly number[] = []): number | undefined {
-  const ratios = reference.map((figure, trial) => (figures[trial] as number) / figure)
-  return ratios.length > 0 ? median(ratios) : undefined
+function medianRatio(values: readonly number[], baseline: readonly number[]): number | undefined {
+  if (baseline.length === 0) return undefined
+  return median(divideTrials(values, baseline))
 }

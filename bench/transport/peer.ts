@@ -1,110 +1,142 @@
-// A member of a CPG group on `cpgTransport`. It executes the same commands as peer.c, with the same messages.
-// Arguments: the group, and optionally packBytesMax.
+// A member of a CPG group that uses `cpgTransport`. It accepts the same commands and sends the same messages
+// as peer.c, which documents them.
+//
+// Only one member of the group sends. It numbers its messages from 0, so that every member can check that
+// none is lost, duplicated or reordered.
+//
+// Usage: peer.ts GROUP [PACK_BYTES_MAX]
 
 import { createInterface } from 'node:readline'
 import type { Delivery } from '@quorate/core/ports'
 import { cpgTransport } from '@quorate/cpg-transport'
 
-const membersWanted = 3
+const groupSize = 3
+const sequenceBytes = 4
 const nsPerMs = 1e6
+const noop = (): void => {}
 
-let sent = 0
-/** Number of our own messages that were delivered. */
-let delivered = 0
-/**
- * Number of delivered messages. The next one must contain this number: only one member sends, and counts
- * from 0.
- */
-let received = 0
-/**
- * Callback of the current command. Called when our own message was delivered, or there may be room to send.
- */
-let onProgress = (): void => {}
-let progressPending = false
-let ready = (): void => {}
-const complete = new Promise<void>((resolve) => {
-  ready = resolve
+let sentCount = 0
+
+/** Number of our own messages that have been delivered back to us. */
+let echoedCount = 0
+
+/** Number of messages delivered from any sender, which is also the next expected sequence number. */
+let receivedCount = 0
+
+/** Set by the running command. Called when our own messages come back, or there may be room to send again. */
+let onProgress = noop
+let isProgressScheduled = false
+
+let onAllJoined = noop
+const allJoined = new Promise<void>((resolve) => {
+  onAllJoined = resolve
 })
 
 const [group = '', packBytesMax] = process.argv.slice(2)
 const transport = cpgTransport(packBytesMax === undefined ? {} : { packBytesMax: Number(packBytesMax) })
 const channel = await transport.join(group, (event) => {
-  if (event.type === 'message') deliver(event)
-  else if (event.type === 'drain') onProgress()
-  else if (event.type === 'down') throw event.error
-  else if (event.type === 'view' && event.members.length === membersWanted) ready()
+  if (event.type === 'message') {
+    handleMessage(event)
+  } else if (event.type === 'drain') {
+    onProgress()
+  } else if (event.type === 'down') {
+    throw event.error
+  } else if (event.type === 'view' && event.members.length === groupSize) {
+    onAllJoined()
+  }
 })
 
-/** Checks the number in each message: nothing may be lost, doubled or out of order. */
-function deliver({ from, bytes }: Delivery): void {
-  const number = readNumber(bytes)
-  if (number !== received >>> 0) throw new Error(`Message ${number} came instead of ${received}.`)
-  received++
-  if (from.nodeid !== channel.self.nodeid || from.pid !== channel.self.pid) return
-  delivered++
-  progressSoon()
+function handleMessage({ from, bytes }: Delivery): void {
+  // Sequence numbers wrap around at 32 bits.
+  const sequence = readSequence(bytes)
+  if (sequence !== receivedCount >>> 0) {
+    throw new Error(`Message ${sequence} came instead of ${receivedCount}.`)
+  }
+  receivedCount += 1
+
+  const isFromSelf = from.nodeid === channel.self.nodeid && from.pid === channel.self.pid
+  if (isFromSelf) {
+    echoedCount += 1
+    scheduleProgress()
+  }
 }
 
-/**
- * Continues after all events of this turn of the event loop. The peer in C also handles all waiting messages
- * before it sends again.
- */
-function progressSoon(): void {
-  if (progressPending) return
-  progressPending = true
+/** Defers `onProgress` until all waiting messages have been handled, as peer.c does before it sends again. */
+function scheduleProgress(): void {
+  if (isProgressScheduled) return
+
+  isProgressScheduled = true
   queueMicrotask(() => {
-    progressPending = false
+    isProgressScheduled = false
     onProgress()
   })
 }
 
-const numberBytes = 4
-
-function readNumber(bytes: Uint8Array): number {
-  return new DataView(bytes.buffer, bytes.byteOffset, numberBytes).getUint32(0, true)
+function readSequence(bytes: Uint8Array): number {
+  return new DataView(bytes.buffer, bytes.byteOffset, sequenceBytes).getUint32(0, true)
 }
 
+/** Returns false if the channel has no room for the message. */
 function trySend(message: Buffer): boolean {
-  message.writeUInt32LE(sent >>> 0)
-  if (!channel.send(message)) return false
-  sent++
-  return true
+  message.writeUInt32LE(sentCount >>> 0)
+
+  const wasAccepted = channel.send(message)
+  if (wasAccepted) sentCount += 1
+  return wasAccepted
 }
 
-function throughput(size: number, window: number, ms: number): Promise<string> {
+/** Sends until `window` messages are in flight, or the channel is full. */
+function fillWindow(message: Buffer, window: number): void {
+  let hasRoom = true
+  while (hasRoom && sentCount - echoedCount < window) {
+    hasRoom = trySend(message)
+  }
+}
+
+/** Responds with the number of messages sent, and the nanoseconds until the last of them came back. */
+function measureThroughput(size = 0, window = 0, durationMs = 0): Promise<string> {
   const message = Buffer.alloc(size)
-  const first = sent
-  const beginMs = performance.now()
-  let over = false
+  const sentBefore = sentCount
+  const startMs = performance.now()
+
+  let isSending = true
   setTimeout(() => {
-    over = true
-  }, ms)
+    isSending = false
+  }, durationMs)
+
   return new Promise((resolve) => {
     onProgress = () => {
-      while (!over && sent - delivered < window && trySend(message));
-      if (over && delivered === sent) {
-        onProgress = () => {}
-        resolve(`${sent - first} ${Math.round((performance.now() - beginMs) * nsPerMs)}`)
+      if (isSending) {
+        fillWindow(message, window)
+      } else if (echoedCount === sentCount) {
+        onProgress = noop
+        const elapsedNs = Math.round((performance.now() - startMs) * nsPerMs)
+        resolve(`${sentCount - sentBefore} ${elapsedNs}`)
       }
     }
     onProgress()
   })
 }
 
-function roundTrips(size: number, ms: number): Promise<string> {
+/** Sends one message at a time, and responds with the nanoseconds that each took to come back. */
+function measureRoundTrips(size = 0, durationMs = 0): Promise<string> {
   const message = Buffer.alloc(size)
-  const endMs = performance.now() + ms
+  const endMs = performance.now() + durationMs
   const samplesNs: number[] = []
+
   return new Promise((resolve) => {
-    let beginMs = performance.now()
+    let sentMs = performance.now()
     onProgress = () => {
-      if (delivered < sent) return
+      if (echoedCount < sentCount) return
+
       const nowMs = performance.now()
-      samplesNs.push(Math.round((nowMs - beginMs) * nsPerMs))
-      beginMs = nowMs
-      if (nowMs < endMs) trySend(message)
-      else {
-        onProgress = () => {}
+      samplesNs.push(Math.round((nowMs - sentMs) * nsPerMs))
+      sentMs = nowMs
+
+      if (nowMs < endMs) {
+        trySend(message)
+      } else {
+        onProgress = noop
         resolve(samplesNs.join(' '))
       }
     }
@@ -113,15 +145,19 @@ function roundTrips(size: number, ms: number): Promise<string> {
 }
 
 function execute(line: string): Promise<string> | string {
-  const [name, ...values] = line.split(' ')
-  const [size = 0, ...rest] = values.map(Number)
-  if (name === 'throughput') return throughput(size, rest[0] ?? 0, rest[1] ?? 0)
-  if (name === 'roundtrip') return roundTrips(size, rest[0] ?? 0)
-  if (name === 'received') return String(received)
+  const [name, ...words] = line.split(' ')
+  const args = words.map(Number)
+
+  if (name === 'throughput') return measureThroughput(...args)
+  if (name === 'roundtrip') return measureRoundTrips(...args)
+  if (name === 'received') return String(receivedCount)
   throw new Error(`Not a command: ${line}`)
 }
 
-await complete
+await allJoined
 console.log('ready')
-for await (const line of createInterface(process.stdin)) console.log(await execute(line))
+
+for await (const line of createInterface(process.stdin)) {
+  console.log(await execute(line))
+}
 process.exit()

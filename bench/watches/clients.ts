@@ -1,95 +1,131 @@
-// The callers or the watchers of the benchmark `watches`. Its arguments are a node's URL, and the number of
-// teams.
+// The client process for the `watches` benchmark, which runs one instance to write and another to watch.
+//
+// Usage: clients.ts NODE_URL TEAM_COUNT
 
 import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { connect } from '@quorate/client'
-import { inParallel, measureCalls } from '../support/callers.ts'
-import { quantile } from '../support/figures.ts'
+import { measureCalls, repeatConcurrently } from '../support/callers.ts'
+import { median } from '../support/figures.ts'
 import { serveCommands } from '../support/line-program.ts'
 import { personsPerTeam, rowsPerPerson, type service } from './service.ts'
 
-const [url = '', teamsText] = process.argv.slice(2)
-const teams = Number(teamsText)
-const open = () => connect<typeof service>(url, { responseTimeoutMs: 60_000, deadlineMs: 120_000 })
+type Client = ReturnType<typeof openClient>
 
-/** All processes of the host share this clock. */
-const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
-
-const caller = open()
-const watchers: ReturnType<typeof open>[] = []
 const watchesPerConnection = 10
+const setupCallers = 16
+const changesPerCpuMeasurement = 50
+
+/** Selects every team whose number starts with 1. With 1,000 teams, that is 22,200 rows. */
+const widePrefix = '1'
+
+const [url = '', teamsArg] = process.argv.slice(2)
+const teams = Number(teamsArg)
+
+const writer = openClient()
+const openWatchers: Client[] = []
+
+/** For each change that has arrived, the time since its write was sent. */
 let delaysMs: number[] = []
 
-/** Resolves once the first list has arrived. */
-async function watch(prefix: string, place: number): Promise<void> {
-  if (place % watchesPerConnection === 0) watchers.push(open())
-  const client = watchers.at(-1) as typeof caller
-  const lists = client.watch.rows(prefix)
-  await lists.next()
-  const read = async (): Promise<void> => {
-    for await (const changes of lists) {
+function openClient() {
+  return connect<typeof service>(url, { responseTimeoutMs: 60_000, deadlineMs: 120_000 })
+}
+
+/** Reads a clock that all processes on the host share. */
+function nowMs(): number {
+  return Number(process.hrtime.bigint()) / 1e6
+}
+
+function writeRandomRow(): Promise<unknown> {
+  const key = `${randomInt(teams)}/${randomInt(personsPerTeam)}/${randomInt(rowsPerPerson)}`
+  return writer.submit.set({ key, sentMs: nowMs() })
+}
+
+/** Waits for the initial rows, and then records the delay of every change in the background. */
+async function openWatch(prefix: string, watchIndex: number): Promise<void> {
+  if (watchIndex % watchesPerConnection === 0) openWatchers.push(openClient())
+  const client = openWatchers.at(-1) as Client
+
+  const updates = client.watch.rows(prefix)
+  await updates.next()
+
+  const recordDelays = async (): Promise<void> => {
+    for await (const changes of updates) {
       for (const { after } of changes) delaysMs.push(nowMs() - (after?.sentMs ?? 0))
     }
   }
-  read().catch((error) => {
-    if (watchers.includes(client)) throw error
+  recordDelays().catch((error) => {
+    // An error is expected once `closeWatches` has removed and closed the client.
+    if (openWatchers.includes(client)) throw error
   })
 }
 
-/** Calls `act` for each number below `count`, several at a time. */
-function forEach(count: number, act: (number: number) => Promise<unknown>): Promise<void> {
-  let next = 0
-  return inParallel(16, async () => next < count && act(next++).then(() => true))
+function watchTeams(): Promise<void> {
+  return repeatConcurrently(teams, setupCallers, (team) => openWatch(`${team}/`, team))
+}
+
+function watchPersons(): Promise<void> {
+  return repeatConcurrently(teams * personsPerTeam, setupCallers, (index) => {
+    const team = Math.floor(index / personsPerTeam)
+    const person = index % personsPerTeam
+    return openWatch(`${team}/${person}/`, index)
+  })
+}
+
+function closeWatches(): Promise<unknown> {
+  const clients = openWatchers.splice(0)
+  return Promise.all(clients.map((client) => client.close()))
+}
+
+/** Clears the recorded delays and returns their median, or `null` if no change has arrived. */
+function drainMedianDelayMs(): number | null {
+  const medianMs = delaysMs.length === 0 ? null : median(delaysMs)
+  delaysMs = []
+  return medianMs
+}
+
+async function measureWatchCpuMs(): Promise<number> {
+  await using client = openClient()
+  const updates = client.watch.rows(widePrefix)
+
+  return await measureCpuMsPerChange(() => updates.next())
+}
+
+async function measureLiveCpuMs(): Promise<number> {
+  await using client = openClient()
+  const emitter = new EventEmitter()
+  client.live.rows(widePrefix).subscribe(() => emitter.emit('change'))
+
+  return await measureCpuMsPerChange(() => once(emitter, 'change'))
 }
 
 /**
- * Returns the CPU time in milliseconds that this process spends to change one row, and to see that change.
+ * Returns the CPU time that this process needs to change one row under `widePrefix` and receive the update.
  */
-async function measureChange(nextChange: () => Promise<unknown>): Promise<number> {
-  const changes = 50
-  await nextChange()
-  const before = process.cpuUsage()
-  for (let count = 0; count < changes; count++) {
-    await Promise.all([nextChange(), caller.submit.set({ key: '1/0/0', sentMs: nowMs() })])
+async function measureCpuMsPerChange(nextUpdate: () => Promise<unknown>): Promise<number> {
+  // Skip the initial rows.
+  await nextUpdate()
+
+  const cpuAtStart = process.cpuUsage()
+  for (let change = 0; change < changesPerCpuMeasurement; change++) {
+    await Promise.all([nextUpdate(), writer.submit.set({ key: '1/0/0', sentMs: nowMs() })])
   }
-  const { user, system } = process.cpuUsage(before)
-  return (user + system) / 1000 / changes
+
+  const { user, system } = process.cpuUsage(cpuAtStart)
+  return (user + system) / 1000 / changesPerCpuMeasurement
 }
 
 await serveCommands({
-  /** Follows the rows of all teams whose number starts with 1, which are 22,200. */
-  async changeWatched() {
-    await using client = open()
-    const lists = client.watch.rows('1')
-    return await measureChange(() => lists.next())
-  },
-  async changeLive() {
-    await using client = open()
-    const live = new EventEmitter()
-    client.live.rows('1').subscribe(() => live.emit('change'))
-    return await measureChange(() => once(live, 'change'))
-  },
-  fill: () => forEach(teams, (team) => caller.submit.addTeam(team)),
-  write(callers, milliseconds, perSecond) {
-    const key = (): string => `${randomInt(teams)}/${randomInt(personsPerTeam)}/${randomInt(rowsPerPerson)}`
-    return measureCalls(
-      () => caller.submit.set({ key: key(), sentMs: nowMs() }),
-      callers,
-      milliseconds,
-      perSecond,
-    )
-  },
-  watchTeams: () => forEach(teams, (team) => watch(`${team}/`, team)),
-  watchPersons: () =>
-    forEach(teams * personsPerTeam, (at) =>
-      watch(`${Math.floor(at / personsPerTeam)}/${at % personsPerTeam}/`, at),
-    ),
-  leave: () => Promise.all(watchers.splice(0).map((client) => client.close())),
-  /** Returns the median time from a call to its change, since the last time; `null` if none has arrived. */
-  takeDelayMs() {
-    const taken = delaysMs
-    delaysMs = []
-    return taken.length === 0 ? null : quantile(taken, 0.5)
-  },
+  // For the instance that writes.
+  fill: () => repeatConcurrently(teams, setupCallers, (team) => writer.submit.addTeam(team)),
+  write: (callers, durationMs, perSecond) => measureCalls(writeRandomRow, callers, durationMs, perSecond),
+
+  // For the instance that watches.
+  watchTeams,
+  watchPersons,
+  leave: closeWatches,
+  takeDelayMs: drainMedianDelayMs,
+  changeWatched: measureWatchCpuMs,
+  changeLive: measureLiveCpuMs,
 })

@@ -1,4 +1,6 @@
-// The service of the benchmark `watches`: a table whose keys are `TEAM/PERSON/ROW`, and a watch of a prefix.
+// The service for the `watches` benchmark: a table with keys of the form `TEAM/PERSON/ROW`, which clients
+// watch by prefix. Each row holds the time at which its last write was sent, so that a watcher can tell how
+// long the change took to arrive.
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService, query } from '@quorate/server'
@@ -16,10 +18,15 @@ const machine = defineMachine({
   reducers: {
     addTeam({ rows }, team) {
       for (let person = 0; person < personsPerTeam; person++) {
-        for (let row = 0; row < rowsPerPerson; row++) rows.set(`${team}/${person}/${row}`, { sentMs: 0 })
+        for (let row = 0; row < rowsPerPerson; row++) {
+          rows.set(`${team}/${person}/${row}`, { sentMs: 0 })
+        }
       }
     },
-    set: ({ rows }, { key, sentMs }) => void rows.set(key, { sentMs }),
+
+    set({ rows }, { key, sentMs }) {
+      rows.set(key, { sentMs })
+    },
   },
 })
 

@@ -1,7 +1,8 @@
-// The client for etcd, for Quorate's gRPC interface, and for Restate. A client in JavaScript would take half of the
-// CPU time, and so hold these servers back. It executes commands as serveCommands in support/line-program.ts does.
+// Command go-client puts load on etcd, on Quorate's gRPC interface, or on Restate. It is written in Go because a
+// JavaScript client would use half of the host's CPU time and hold these servers back. It speaks the line-based
+// protocol of support/line-program.ts.
 //
-// Arguments: "etcd" or "restate", and the host and port of each node.
+// Usage: go-client etcd|restate HOST:PORT...
 package main
 
 import (
@@ -20,91 +21,144 @@ import (
 	"time"
 )
 
-// A load keeps one call of each caller in flight for a time.
+// gcPercent makes garbage collections rare, which leaves more CPU time for the servers.
+const gcPercent = 800
+
+// A load is a number of concurrent callers, each of which makes one call at a time.
 type load struct {
-	callers, milliseconds int
-	// Maximum number of calls that start in a second. 0 means no limit.
+	callers    int
+	durationMs int
+
+	// perSecond is the maximum rate at which calls start, or 0 for no limit.
 	perSecond int
 }
 
-type measured struct {
+type callStats struct {
 	Count     int     `json:"count"`
 	PerSecond float64 `json:"perSecond"`
 	P50Us     int64   `json:"p50Us"`
 	P99Us     int64   `json:"p99Us"`
 }
 
+// commands maps the name of each command to its handler, whose result is printed as JSON.
 type commands map[string]func(load) any
 
 func main() {
-	// With fewer garbage collections, the servers get more of the CPU time.
-	debug.SetGCPercent(800)
-	all := map[string]func([]string) commands{"etcd": etcdCommands, "restate": restateCommands}[os.Args[1]](os.Args[2:])
-	fmt.Println("ready")
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		var name string
-		var l load
-		fmt.Fscan(strings.NewReader(lines.Text()), &name, &l.callers, &l.milliseconds, &l.perSecond)
-		fmt.Println(string(must(json.Marshal(all[name](l)))))
+	debug.SetGCPercent(gcPercent)
+
+	api, endpoints := os.Args[1], os.Args[2:]
+	switch api {
+	case "etcd":
+		serveCommands(etcdCommands(endpoints))
+	case "restate":
+		serveCommands(restateCommands(endpoints))
+	default:
+		log.Panicf("The API must be etcd or restate (got %s)", api)
 	}
 }
 
-// When the current load starts no more calls.
+// serveCommands executes commands until stdin is closed.
+func serveCommands(handlers commands) {
+	fmt.Println("ready")
+
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		var name string
+		var l load
+		// The error is ignored because trailing arguments are optional.
+		fmt.Fscan(strings.NewReader(lines.Text()), &name, &l.callers, &l.durationMs, &l.perSecond)
+
+		result := handlers[name](l)
+		fmt.Println(string(must(json.Marshal(result))))
+	}
+}
+
+// loadEnd is the time after which the current load starts no more calls.
 var loadEnd time.Time
 
-// Pauses a caller. If the load ends earlier, abandons its call, because an idle tail would lower the rate.
-func backOff(pause time.Duration) {
+// backOffOrExit pauses a caller. If the load would end first, it exits the caller's goroutine instead, because
+// idle time at the end of a measurement would lower the rate.
+func backOffOrExit(pause time.Duration) {
 	if pause > time.Until(loadEnd) {
 		runtime.Goexit()
 	}
 	time.Sleep(pause)
 }
 
-// Counts in the same way as measureCalls in support/callers.ts.
-func (l load) measure(call func(caller int)) measured {
-	var started atomic.Int64
-	var mutex sync.Mutex
+// measure repeats call for the duration of the load. It mirrors measureCalls in support/callers.ts.
+func (l load) measure(call func(caller int)) callStats {
+	var scheduled atomic.Int64
+	var mutex sync.Mutex // guards latencies
 	var latencies []time.Duration
+
 	start := time.Now()
-	loadEnd = start.Add(time.Duration(l.milliseconds) * time.Millisecond)
+	loadEnd = start.Add(time.Duration(l.durationMs) * time.Millisecond)
+
 	inParallel(l.callers, func(caller int) {
 		for {
-			place, due := started.Add(1)-1, time.Since(start)
-			if l.perSecond > 0 {
-				if paced := time.Duration(place) * time.Second / time.Duration(l.perSecond); paced > due {
-					due = paced
-				}
-			}
-			if place > 0 && due.Milliseconds() >= int64(l.milliseconds) {
+			index := scheduled.Add(1) - 1
+			due := l.dueAfter(index, time.Since(start))
+
+			// Always make the first call, so that there is a result.
+			if index > 0 && due.Milliseconds() >= int64(l.durationMs) {
 				return
 			}
 			time.Sleep(due - time.Since(start))
+
 			sent := time.Now()
 			call(caller)
 			latency := time.Since(sent)
+
 			mutex.Lock()
 			latencies = append(latencies, latency)
 			mutex.Unlock()
 		}
 	})
-	count, seconds := len(latencies), time.Since(start).Seconds()
-	sort.Slice(latencies, func(a, b int) bool { return latencies[a] < latencies[b] })
-	return measured{count, float64(count) / seconds, latencies[count/2].Microseconds(), latencies[count*99/100].Microseconds()}
+
+	return summarize(latencies, time.Since(start))
 }
 
-func inParallel(count int, run func(place int)) {
+// dueAfter returns how long after the start of the load a call is due, which is never less than elapsed.
+func (l load) dueAfter(index int64, elapsed time.Duration) time.Duration {
+	if l.perSecond <= 0 {
+		return elapsed
+	}
+
+	paced := time.Duration(index) * time.Second / time.Duration(l.perSecond)
+	if paced > elapsed {
+		return paced
+	}
+	return elapsed
+}
+
+// summarize sorts the latencies in place, and computes their statistics.
+func summarize(latencies []time.Duration, elapsed time.Duration) callStats {
+	sort.Slice(latencies, func(a, b int) bool { return latencies[a] < latencies[b] })
+
+	count := len(latencies)
+	return callStats{
+		Count:     count,
+		PerSecond: float64(count) / elapsed.Seconds(),
+		P50Us:     latencies[count/2].Microseconds(),
+		P99Us:     latencies[count*99/100].Microseconds(),
+	}
+}
+
+// inParallel starts count goroutines, and waits for all of them.
+func inParallel(count int, run func(index int)) {
 	var running sync.WaitGroup
 	running.Add(count)
-	for place := 0; place < count; place++ {
-		go func(place int) {
+
+	for index := 0; index < count; index++ {
+		go func(index int) {
 			defer running.Done()
-			run(place)
-		}(place)
+			run(index)
+		}(index)
 	}
 	running.Wait()
 }
 
-// Any failed call fails the benchmark.
+// must panics on an error, because any failed call invalidates the benchmark.
 func must[T any](value T, err error) T {
 	check(err)
 	return value
@@ -116,38 +170,44 @@ func check(err error) {
 	}
 }
 
-// The counterpart of ../bank.ts. The counter is the account after the last one.
+// A bank is the counterpart of the service in ../bank.ts.
 type bank interface {
 	increment()
 	transfer(from, to int)
 	balance(account int) int64
 }
 
-const accounts, counter = 1000, 1000
+const accountCount = 1000
 
-// Sum of the confirmed changes of each account.
-var confirmed [accounts + 1]atomic.Int64
+// counterAccount is one extra account, which transfers never touch.
+const counterAccount = accountCount
+
+// expectedBalances holds the sum of the confirmed changes to each account.
+var expectedBalances [accountCount + 1]atomic.Int64
 
 func increment(b bank) {
 	b.increment()
-	confirmed[counter].Add(1)
+	expectedBalances[counterAccount].Add(1)
 }
 
+// transfer moves one unit between two different random accounts.
 func transfer(b bank) {
-	from := rand.Intn(accounts)
-	to := (from + 1 + rand.Intn(accounts-1)) % accounts
+	from := rand.Intn(accountCount)
+	to := (from + 1 + rand.Intn(accountCount-1)) % accountCount
+
 	b.transfer(from, to)
-	confirmed[from].Add(-1)
-	confirmed[to].Add(1)
+	expectedBalances[from].Add(-1)
+	expectedBalances[to].Add(1)
 }
 
-// Returns the number of accounts whose balance differs from the confirmed changes.
+// countWrong returns the number of accounts whose balance differs from the confirmed changes.
 func countWrong(b bank) int64 {
 	var wrong atomic.Int64
 	const readers = 16
+
 	inParallel(readers, func(reader int) {
-		for account := reader; account <= counter; account += readers {
-			if b.balance(account) != confirmed[account].Load() {
+		for account := reader; account <= counterAccount; account += readers {
+			if b.balance(account) != expectedBalances[account].Load() {
 				wrong.Add(1)
 			}
 		}

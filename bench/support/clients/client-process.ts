@@ -1,58 +1,74 @@
-// A client of etcd, ZooKeeper or Quorate. It runs on a node without servers. Normally it connects to the
-// leader, so that no server has to forward requests.
-// Arguments: the system, and the addresses of its nodes.
+// The process that puts load on etcd, ZooKeeper or Quorate, from a node that runs no server. Most commands go
+// to the leader, so that no server has to forward requests.
+//
+// Usage: client-process.ts SYSTEM ADDRESS...
 
 import { measureCalls } from '../callers.ts'
 import { eventually } from '../eventually.ts'
-import { type Commands, serveCommands } from '../line-program.ts'
-import type { StoreClient, System } from './client.ts'
-import { etcdClients } from './etcd.ts'
-import { fill, loadedKey, loadedValue, putKeys, randomKey, untilRecovered, untilUpToDate } from './loads.ts'
-import { quorateClients } from './quorate.ts'
-import { zookeeperClients } from './zookeeper.ts'
+import { serveCommands } from '../line-program.ts'
+import type { ClientDriver } from './client.ts'
+import { etcdDriver } from './etcd.ts'
+import { fill, hotKey, putKeys, randomKey, smallValue, untilRecovered, untilUpToDate } from './loads.ts'
+import { quorateDriver } from './quorate.ts'
+import { zookeeperDriver } from './zookeeper.ts'
 
-const systems: Readonly<Record<string, System>> = {
-  etcd: etcdClients,
-  zookeeper: zookeeperClients,
-  quorate: quorateClients,
+const drivers: Readonly<Record<string, ClientDriver>> = {
+  etcd: etcdDriver,
+  zookeeper: zookeeperDriver,
+  quorate: quorateDriver,
 }
 
-const [name = '', ...addresses] = process.argv.slice(2)
-const system = systems[name] as System
-const leader = await eventually('a leader', async () => {
-  for (const address of addresses) if (await system.leads(address)) return address
+const [systemName = '', ...addresses] = process.argv.slice(2)
+const driver = drivers[systemName] as ClientDriver
+
+async function findLeader(): Promise<string | undefined> {
+  for (const address of addresses) {
+    if (await driver.isLeader(address)) return address
+  }
   return undefined
+}
+
+/** Returns a function that creates a value when it is first called, and reuses it from then on. */
+function lazy<T>(create: () => T): () => T {
+  let value: T | undefined
+  return () => {
+    value ??= create()
+    return value
+  }
+}
+
+const leaderAddress = await eventually('a leader', findLeader)
+const followerAddress = addresses.find((address) => address !== leaderAddress) as string
+const leader = lazy(() => driver.connect(leaderAddress))
+const follower = lazy(() => driver.connect(followerAddress))
+
+const addressOf = (nodeid: number) => addresses[nodeid - 1] as string
+const connectProbe = (nodeid: number) => driver.connect(addressOf(nodeid), { isProbe: true })
+
+const putHotKey = () => leader().put(hotKey, smallValue)
+const putRandomKey = () => leader().put(randomKey(), smallValue)
+const getFromLeader = () => leader().get(hotKey)
+const getFromFollower = () => follower().get(hotKey)
+
+await serveCommands({
+  ...driver.extraCommands?.(leaderAddress),
+
+  // Measurements.
+  write: (callers = 1, durationMs = 1000, perSecond = Number.POSITIVE_INFINITY) =>
+    measureCalls(putHotKey, callers, durationMs, perSecond),
+  writeKeys: (callers = 1, durationMs = 1000) => measureCalls(putRandomKey, callers, durationMs),
+  read: (callers = 1, durationMs = 1000) => measureCalls(getFromLeader, callers, durationMs),
+  readFollower: (callers = 1, durationMs = 1000) => measureCalls(getFromFollower, callers, durationMs),
+  writeBursts(burstSize = 1, durationMs = 1000, perSecond = 1) {
+    const sendBurst = () => Promise.all(Array.from({ length: burstSize }, putHotKey))
+    return measureCalls(sendBurst, 1, durationMs, perSecond)
+  },
+
+  // Setup and recovery. Node ids count from 1, in the order of the addresses.
+  leader: () => addresses.indexOf(leaderAddress) + 1,
+  putKeys: (count = 1) => putKeys(leader(), count),
+  fill: (nodeid = 1, megabytes = 1) => fill(driver.connect(addressOf(nodeid)), megabytes),
+  untilUpToDate: (nodeid = 1, megabytes = 1) => untilUpToDate(() => connectProbe(nodeid), megabytes),
+  untilRecovered: (...nodeids) => untilRecovered(nodeids.map(connectProbe)),
 })
-
-/** Returns a function that connects at its first call, and returns the same connection afterwards. */
-function once<T>(connect: () => T): () => T {
-  let made: T | undefined
-  return () => (made ??= connect())
-}
-
-const store = once((): StoreClient => system.store(leader))
-const follower = once((): StoreClient => system.store(addresses.find((each) => each !== leader) as string))
-const write = (): Promise<unknown> => store().put(loadedKey, loadedValue)
-const addressOf = (node: number): string => addresses[node - 1] as string
-
-const commands: Commands = {
-  ...system.commands?.(leader),
-  leader: () => addresses.indexOf(leader) + 1,
-  write: (inFlight = 1, milliseconds = 1000, perSecond = Number.POSITIVE_INFINITY) =>
-    measureCalls(write, inFlight, milliseconds, perSecond),
-  writeKeys: (inFlight = 1, milliseconds = 1000) =>
-    measureCalls(() => store().put(randomKey(), loadedValue), inFlight, milliseconds),
-  read: (inFlight = 1, milliseconds = 1000) =>
-    measureCalls(() => store().get(loadedKey), inFlight, milliseconds),
-  readFollower: (inFlight = 1, milliseconds = 1000) =>
-    measureCalls(() => follower().get(loadedKey), inFlight, milliseconds),
-  writeBursts: (size = 1, milliseconds = 1000, perSecond = 1) =>
-    measureCalls(() => Promise.all(Array.from({ length: size }, write)), 1, milliseconds, perSecond),
-  putKeys: (count = 1) => putKeys(store(), count),
-  fill: (node = 1, megabytes = 1) => fill(system.store(addressOf(node)), megabytes),
-  untilUpToDate: (node = 1, megabytes = 1) =>
-    untilUpToDate(() => system.store(addressOf(node), true), megabytes),
-  untilRecovered: (...nodes) => untilRecovered(nodes.map((node) => system.store(addressOf(node), true))),
-}
-await serveCommands(commands)
 process.exit()

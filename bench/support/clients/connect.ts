@@ -1,27 +1,31 @@
-// Starts a client (client-process.ts) on the clients' node.
+// Starts client-process.ts on the cluster's client node.
 
-import type { BenchCluster } from '../bench-cluster.ts'
-import { type Command, LineProgram, sourceCommand } from '../line-program.ts'
+import type { BenchmarkCluster } from '../bench-cluster.ts'
+import { type CommandLine, LineProgram, type Priority, sourceCommand } from '../line-program.ts'
 
-const program = new URL('client-process.ts', import.meta.url)
+const clientSource = new URL('client-process.ts', import.meta.url)
 
 interface ClientOptions {
-  /** See `LineProgram`. */
-  readonly scheduling?: readonly string[]
+  /** Default: `highestPriority`. */
+  readonly priority?: Priority
+
   /** Access token for Quorate. */
   readonly token?: string | undefined
 }
 
-/** Resolves when the client has found the leader of the system. */
-export async function connect(
-  cluster: BenchCluster,
-  system: string,
-  { scheduling, token }: ClientOptions = {},
+/** Starts a client, and waits until it has found the system's leader. */
+export function connect(
+  cluster: BenchmarkCluster,
+  systemName: string,
+  { priority, token }: ClientOptions = {},
 ): Promise<LineProgram> {
   const addresses = cluster.servers.map(({ address }) => address)
-  const variables = token === undefined ? [] : [`QUORATE_TOKEN=${token}`]
-  const command: Command = ['env', ...variables, ...sourceCommand(program, system, ...addresses)]
-  const client = new LineProgram(cluster.client, command, scheduling)
-  await client.respond()
-  return client
+  const environment = token === undefined ? [] : [`QUORATE_TOKEN=${token}`]
+  const commandLine: CommandLine = [
+    'env',
+    ...environment,
+    ...sourceCommand(clientSource, systemName, ...addresses),
+  ]
+
+  return LineProgram.start(cluster.client, commandLine, priority)
 }

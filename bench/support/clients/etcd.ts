@@ -1,27 +1,23 @@
-// etcd through the npm package etcd3. Each client knows one node and does not retry, so that benches see
-// every failure.
+// The client driver for etcd, built on the etcd3 package.
 
 import { noop } from 'cockatiel'
 import { Etcd3 } from 'etcd3'
 import { clientPort } from '../servers/etcd.ts'
-import type { StoreClient, System } from './client.ts'
+import type { ClientDriver } from './client.ts'
 
-const connect = (address: string): Etcd3 =>
-  new Etcd3({ hosts: `${address}:${clientPort}`, faultHandling: { host: () => noop, global: noop } })
+export const etcdDriver: ClientDriver = {
+  connect(address) {
+    const client = createClient(address)
+    return {
+      // etcd3 only sends a put once it is awaited, which `async` takes care of.
+      put: async (key, value) => client.put(key).value(value),
+      get: (key) => client.get(key).string(),
+      close: () => client.close(),
+    }
+  },
 
-function store(address: string): StoreClient {
-  const client = connect(address)
-  return {
-    put: async (key, value) => client.put(key).value(value),
-    get: (key) => client.get(key).string(),
-    close: () => client.close(),
-  }
-}
-
-export const etcdClients: System = {
-  store,
-  async leads(address) {
-    const client = connect(address)
+  async isLeader(address) {
+    const client = createClient(address)
     try {
       const { header, leader } = await client.maintenance.status()
       return header.member_id === leader
@@ -29,4 +25,12 @@ export const etcdClients: System = {
       client.close()
     }
   },
+}
+
+/** The client knows only one node and never retries, so that the benchmark sees every failure. */
+function createClient(address: string): Etcd3 {
+  return new Etcd3({
+    hosts: `${address}:${clientPort}`,
+    faultHandling: { host: () => noop, global: noop },
+  })
 }

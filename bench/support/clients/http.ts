@@ -1,4 +1,4 @@
-// An HTTP client with keep-alive connections, one for each request in flight.
+// A minimal HTTP client for one Quorate node. It uses a keep-alive connection for each request in flight.
 
 import { Agent, request } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -9,28 +9,36 @@ export interface HttpResponse {
 }
 
 export class HttpClient {
-  /** Keeps all idle connections. By default, Node.js keeps only 256. */
-  readonly #agent = new Agent({ keepAlive: true, noDelay: true, maxFreeSockets: Number.POSITIVE_INFINITY })
-  readonly #host: string
-  readonly #port: number
+  readonly host: string
+  readonly port: number
 
-  constructor(host: string, port: number) {
-    this.#host = host
-    this.#port = port
+  /** Keeps all idle connections open, where Node.js would keep only 256 by default. */
+  readonly #agent = new Agent({ keepAlive: true, noDelay: true, maxFreeSockets: Number.POSITIVE_INFINITY })
+
+  constructor(url: string) {
+    const { hostname, port } = new URL(url)
+    this.host = hostname
+    this.port = Number(port)
   }
 
-  async ask(method: string, path: string, body = '', type = 'application/json'): Promise<HttpResponse> {
-    const host = this.#host
-    const port = this.#port
-    const agent = this.#agent
-    const headers = body === '' ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) }
+  async send(method: string, path: string, json = ''): Promise<HttpResponse> {
+    const headers =
+      json === '' ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(json) }
+    const options = { host: this.host, port: this.port, agent: this.#agent, method, path, headers }
+
     return new Promise((resolve, reject) => {
-      request({ host, port, agent, method, path, headers }, (response) => {
-        text(response).then((body) => resolve({ status: response.statusCode ?? 0, body }), reject)
+      const outgoing = request(options, (response) => {
+        const status = response.statusCode ?? 0
+        text(response).then((body) => resolve({ status, body }), reject)
       })
-        .on('error', reject)
-        .end(body)
+      outgoing.on('error', reject)
+      outgoing.end(json)
     })
+  }
+
+  async isReady(): Promise<boolean> {
+    const { status } = await this.send('GET', '/readyz')
+    return status === 200
   }
 
   close(): void {
@@ -38,12 +46,6 @@ export class HttpClient {
   }
 }
 
-/**
- * Returns the body of an answer.
- *
- * @throws {Error} the status is not one of `wanted`
- */
-export function expect({ status, body }: HttpResponse, ...wanted: readonly number[]): string {
-  if (wanted.includes(status)) return body
-  throw new Error(`The response is ${status}: ${body}`)
+export function assertOk({ status, body }: HttpResponse): void {
+  if (status !== 200) throw new Error(`The response is ${status}: ${body}`)
 }

@@ -1,87 +1,101 @@
-// The loads by which stores are compared.
+// The data that the compared stores are loaded with, and the probes that detect when a store has recovered.
+// Keep the keys and values in sync with compare/go-client/etcd.go.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inParallel } from '../callers.ts'
-import { eventually, timeoutMs } from '../eventually.ts'
+import { repeatConcurrently } from '../callers.ts'
+import { eventuallyTrue, timeoutMs } from '../eventually.ts'
 import type { StoreClient } from './client.ts'
 
-/** Loads write and read one key. compare/go-client/etcd.go has the same constants. */
-export const loadedKey = 'key'
-export const loadedValue: string = 'x'.repeat(100)
-/** The first keys of `putKeys` have this prefix. */
+/** The single key that most loads write and read. */
+export const hotKey = 'key'
+
+export const smallValue: string = 'x'.repeat(100)
+
+/** Matches the first `rangeKeys` of the keys that `putKeys` writes. */
 export const rangePrefix = 'small000'
 export const rangeKeys = 1000
-/** Puts over many keys choose among this many of the keys of `putKeys`. */
+
+/** `randomKey` chooses among this many of the keys that `putKeys` writes. */
 const spreadKeys = 20_000
-/** Value size for `fill`. Our store's limit is slightly higher. */
-const filledBytes = 62_500
-const fillsInFlight = 8
-const probeIntervalMs = 5
+
+const smallPutsInFlight = 64
+const largePutsInFlight = 8
+
+/** Slightly below the maximum size of a value in Quorate's store. */
+const largeValueBytes = 62_500
+
+/** `fill` writes this key last, so a node that has it also has all the others. */
+const fillMarkerKey = 'filled'
+
+const probeIntervalMsMin = 5
+
 /**
- * Later probes follow at this share of the time so far. Otherwise, unanswered ones would swamp a slow system.
+ * The probe interval grows with the elapsed time, because pending probes would otherwise swamp a slow system.
  */
 const probeIntervalRatio = 0.005
 
-const smallKey = (number: number): string => `small${String(number).padStart(6, '0')}`
+function smallKey(index: number): string {
+  return `small${String(index).padStart(6, '0')}`
+}
 
-export const randomKey = (): string => smallKey(Math.floor(Math.random() * spreadKeys))
+export function randomKey(): string {
+  return smallKey(Math.floor(Math.random() * spreadKeys))
+}
 
-/** Puts this many keys with small values, 64 at a time. */
+/** Writes `count` keys with small values, in descending order. */
 export async function putKeys(client: StoreClient, count: number): Promise<void> {
-  let left = count
-  await inParallel(64, async () => {
-    if (left <= 0) return false
-    await client.put(smallKey(--left), loadedValue)
-    return true
+  await repeatConcurrently(count, smallPutsInFlight, async (index) => {
+    await client.put(smallKey(count - 1 - index), smallValue)
   })
 }
 
-const last = 'filled'
-
-/** Writes this many megabytes, and then the key for which `untilUpToDate` looks. */
+/** Writes `megabytes` of large values, followed by the marker that `untilUpToDate` waits for. */
 export async function fill(client: StoreClient, megabytes: number): Promise<void> {
-  let left = (megabytes * 1e6) / filledBytes
-  const value = 'x'.repeat(filledBytes)
-  await inParallel(fillsInFlight, async () => {
-    if (left-- <= 0) return false
-    await client.put(`fill${Math.ceil(left)}`, value)
-    return true
+  const count = Math.ceil((megabytes * 1e6) / largeValueBytes)
+  const value = 'x'.repeat(largeValueBytes)
+
+  await repeatConcurrently(count, largePutsInFlight, async (index) => {
+    await client.put(`fill${count - 1 - index}`, value)
   })
-  await client.put(last, String(megabytes))
+  await client.put(fillMarkerKey, String(megabytes))
 }
 
-/** Resolves when a node returns the last value that `fill` has written. */
+/** Waits until a node returns the marker from a `fill` of this size. Each attempt uses a new connection. */
 export async function untilUpToDate(connect: () => StoreClient, megabytes: number): Promise<void> {
-  await eventually('a node to be up to date', async () => {
+  await eventuallyTrue('a node to be up to date', async () => {
     const client = connect()
     try {
-      return (await client.get(last)) === String(megabytes) || undefined
+      const marker = await client.get(fillMarkerKey)
+      return marker === String(megabytes)
     } finally {
       client.close()
     }
   })
 }
 
-/**
- * Writes through each client in turn, and resolves when a write succeeds. The writes do not wait for each
- * other.
- */
+/** Sends a write through each client in turn, until one of the writes succeeds. */
 export async function untilRecovered(clients: readonly StoreClient[]): Promise<void> {
-  const beginMs = performance.now()
-  let isOver = false
-  let cause: unknown
-  for (let count = 0; !isOver; count++) {
-    const elapsedMs = performance.now() - beginMs
-    if (elapsedMs > timeoutMs) throw new Error(`No write succeeded within ${timeoutMs} ms`, { cause })
-    const client = clients[count % clients.length] as StoreClient
-    client.put('probe', String(count)).then(
+  const startMs = performance.now()
+  let hasRecovered = false
+  let lastError: unknown
+
+  for (let attempt = 0; !hasRecovered; attempt++) {
+    const elapsedMs = performance.now() - startMs
+    if (elapsedMs > timeoutMs) {
+      throw new Error(`No write succeeded within ${timeoutMs} ms`, { cause: lastError })
+    }
+
+    // Not awaited, so that a write that hangs does not delay the next one.
+    const client = clients[attempt % clients.length] as StoreClient
+    client.put('probe', String(attempt)).then(
       () => {
-        isOver = true
+        hasRecovered = true
       },
       (error) => {
-        cause = error
+        lastError = error
       },
     )
-    await sleep(Math.max(probeIntervalMs, probeIntervalRatio * elapsedMs))
+
+    await sleep(Math.max(probeIntervalMsMin, probeIntervalRatio * elapsedMs))
   }
 }

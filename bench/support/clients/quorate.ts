@@ -1,55 +1,74 @@
-// Our configuration store and our lock service, through `@quorate/client`.
+// The client driver for Quorate's configuration store and lock service, built on `@quorate/client`.
 
-import { LockClient, type Session, StoreClient as Store } from '@quorate/client'
-import { type Measured, measureCalls } from '../callers.ts'
+import { LockClient, StoreClient as QuorateStore, type Session } from '@quorate/client'
+import { type CallStats, measureCalls } from '../callers.ts'
 import { timeoutMs } from '../eventually.ts'
 import type { Commands } from '../line-program.ts'
-import type { StoreClient, System } from './client.ts'
+import type { ClientDriver, ConnectOptions, StoreClient } from './client.ts'
 import { rangeKeys, rangePrefix } from './loads.ts'
 
 export const servicePort = 8090
-const sessionMs = 60_000
+const sessionTtlMs = 60_000
 
-const optionsFor = (address: string) => ({
-  urls: [`http://${address}:${servicePort}`],
-  token: process.env['QUORATE_TOKEN'],
-})
+interface LockLoad {
+  readonly locks: number
+  readonly callers: number
+  readonly durationMs: number
+}
 
-function store(address: string, isProbe = false): StoreClient {
-  const timeouts = isProbe && { responseTimeoutMs: timeoutMs, deadlineMs: 0 }
-  const client = new Store({ ...optionsFor(address), ...timeouts })
+export const quorateDriver: ClientDriver = { connect, extraCommands, isLeader: async () => true }
+
+function clientOptions(address: string) {
+  return { urls: [`http://${address}:${servicePort}`], token: process.env['QUORATE_TOKEN'] }
+}
+
+function connect(address: string, { isProbe = false }: ConnectOptions = {}): StoreClient {
+  const timeouts = isProbe ? { responseTimeoutMs: timeoutMs, deadlineMs: 0 } : {}
+  const store = new QuorateStore({ ...clientOptions(address), ...timeouts })
+
   return {
-    put: (key, value) => client.put(key, value),
-    get: async (key) => (await client.get(key))?.value ?? null,
-    close: () => void client.close(),
+    put: (key, value) => store.put(key, value),
+    async get(key) {
+      const entry = await store.get(key)
+      return entry?.value ?? null
+    },
+    close: () => void store.close(),
   }
 }
 
-/** Each caller has a session, and acquires and releases one of the locks. */
-async function cycleLocks(address: string, locks: number, callers: number, ms: number): Promise<Measured> {
-  await using client = new LockClient(optionsFor(address))
-  const sessions = await Promise.all(
-    Array.from({ length: callers }, () => client.openSession({ ttlMs: sessionMs })),
-  )
-  const cycle = async (caller: number) =>
-    (await (sessions[caller] as Session).acquire(`lock${caller % locks}`)).release()
-  return await measureCalls(cycle, callers, ms)
-}
+function extraCommands(address: string): Commands {
+  const store = new QuorateStore(clientOptions(address))
+  const handOvers = (callers = 1, durationMs = 1000) =>
+    measureLocks(address, { locks: 1, callers, durationMs })
 
-function commands(address: string): Commands {
-  const client = new Store(optionsFor(address))
-  const range = async (): Promise<void> => {
-    let count = 0
-    for await (const _ of client.list(rangePrefix)) count++
-    if (count !== rangeKeys) throw new Error(`The range has ${count} keys instead of ${rangeKeys}`)
-  }
-  const handOvers = (callers = 1, milliseconds = 1000) => cycleLocks(address, 1, callers, milliseconds)
   return {
-    range: (callers = 1, milliseconds = 1000) => measureCalls(range, callers, milliseconds),
+    range: (callers = 1, durationMs = 1000) => measureCalls(() => readRange(store), callers, durationMs),
+    lockCycles: (callers = 1, durationMs = 1000) =>
+      measureLocks(address, { locks: callers, callers, durationMs }),
     handOvers,
+    // The tuning only applies to etcd's client.
     tunedHandOvers: handOvers,
-    lockCycles: (callers = 1, milliseconds = 1000) => cycleLocks(address, callers, callers, milliseconds),
   }
 }
 
-export const quorateClients: System = { store, commands, leads: async () => true }
+async function readRange(store: QuorateStore): Promise<void> {
+  let count = 0
+  for await (const _entry of store.list(rangePrefix)) count += 1
+
+  if (count !== rangeKeys) throw new Error(`The range has ${count} keys instead of ${rangeKeys}`)
+}
+
+/** Gives each caller its own session, in which it repeatedly acquires and releases one of the locks. */
+async function measureLocks(address: string, { locks, callers, durationMs }: LockLoad): Promise<CallStats> {
+  await using client = new LockClient(clientOptions(address))
+  const sessions = await Promise.all(
+    Array.from({ length: callers }, () => client.openSession({ ttlMs: sessionTtlMs })),
+  )
+
+  const acquireAndRelease = async (caller: number) => {
+    const session = sessions[caller] as Session
+    const lock = await session.acquire(`lock${caller % locks}`)
+    return lock.release()
+  }
+  return await measureCalls(acquireAndRelease, callers, durationMs)
+}

@@ -1,6 +1,7 @@
-// ZooKeeper's `sync` request. A read after a `sync` sees everything that the leader had at the time of the
-// `sync`. Other reads can return old data. node-zookeeper-client has a constant for this request
-// (`OP_CODES.SYNC`), but no function that sends it.
+// Adds ZooKeeper's `sync` request to node-zookeeper-client, which defines its opcode but cannot send it.
+//
+// An ordinary read may return stale data, whereas a read that follows a `sync` sees everything that the
+// leader had at the time of the `sync`.
 
 import { createRequire } from 'node:module'
 import type { Client } from 'node-zookeeper-client'
@@ -13,10 +14,12 @@ interface Header {
   type: number
 }
 
+/** The library's internal module for Jute, ZooKeeper's wire format. */
 interface Jute {
   readonly OP_CODES: { readonly SYNC: number; readonly DELETE: number }
   readonly protocol: {
     readonly RequestHeader: new () => Header
+
     /** A payload with only a path, which is also what `sync` needs. */
     readonly GetACLRequest: new () => { path: string }
   }
@@ -24,7 +27,7 @@ interface Jute {
 }
 
 /** A part of the client that its types do not declare. */
-interface Connected {
+interface ClientInternals {
   readonly connectionManager: { queue(request: Request, done: (error: Error | null) => void): void }
 }
 
@@ -35,18 +38,20 @@ export function sync(client: Client, path: string): Promise<void> {
   const payload = new protocol.GetACLRequest()
   payload.path = path
   const request = new Request(header, payload)
-  const toBuffer = request.toBuffer.bind(request)
-  // The client closes the connection if it receives an answer to a request of an unknown kind. It ignores the
-  // content of an answer to a delete. So this request is sent as a sync, but the client remembers it as a
-  // delete.
+
+  // The library closes the connection when it gets a response to a request type that it does not know, but it
+  // ignores the body of a response to a delete. We therefore serialize the request as a sync, and let the
+  // library remember it as a delete.
+  const serialize = request.toBuffer.bind(request)
   request.toBuffer = () => {
     header.type = OP_CODES.SYNC
-    const bytes = toBuffer()
+    const bytes = serialize()
     header.type = OP_CODES.DELETE
     return bytes
   }
+
   return new Promise((resolve, reject) => {
-    const { connectionManager } = client as unknown as Connected
+    const { connectionManager } = client as unknown as ClientInternals
     connectionManager.queue(request, (error) => (error ? reject(error) : resolve()))
   })
 }

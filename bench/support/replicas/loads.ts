@@ -1,63 +1,69 @@
-// The loads for a bench's replicas.
+// The loads that a benchmark submits directly to a replica of the machine in machine.ts.
 
 import type { Replica } from '@quorate/core'
-import { inParallel, type Measured, measureCalls } from '../callers.ts'
-import type { machineOf } from './machine.ts'
+import { type CallStats, measureCalls, repeatConcurrently } from '../callers.ts'
+import type { createMachine } from './machine.ts'
 
-export type BenchReplica = Replica<ReturnType<typeof machineOf>>
+export type BenchmarkReplica = Replica<ReturnType<typeof createMachine>>
 
-/** A `write` with this text has 100 bytes in all. */
-export const text: string = 'x'.repeat(87)
+/** Brings an encoded `write` command to exactly 100 bytes. */
+export const payload: string = 'x'.repeat(87)
 
 const fillsInFlight = 4
-const kilobyte = 1024
-const perMegabyte = 1024
-const seatsInCommand = 1000
+const ballastStringLength = 1024
+const stringsPerMegabyte = 1024
+const seatsPerCommand = 1000
 
-/** Keeps `inFlight` commands in flight. */
-export function load({ submit }: BenchReplica, inFlight: number, milliseconds: number): Promise<Measured> {
-  return measureCalls(() => submit.write(text), inFlight, milliseconds)
+export function measureWrites(
+  { submit }: BenchmarkReplica,
+  callers: number,
+  durationMs: number,
+): Promise<CallStats> {
+  return measureCalls(() => submit.write(payload), callers, durationMs)
 }
 
 /**
- * Commits one command after the other. Returns the latencies in ms from a replica's join until it has caught
- * up.
+ * Commits one command at a time until another replica has joined and caught up. Returns the latencies, in
+ * milliseconds, of the commands that completed after the join.
  */
-export async function loadDuringJoin(replica: BenchReplica): Promise<number[]> {
-  const before = replica.status.members.length
+export async function measureWritesDuringJoin(replica: BenchmarkReplica): Promise<number[]> {
+  const initialMemberCount = replica.status.members.length
   const latenciesMs: number[] = []
+
   do {
     const sentMs = performance.now()
-    await replica.submit.write(text)
-    if (replica.status.members.length > before) latenciesMs.push(performance.now() - sentMs)
-  } while (replica.status.upToDate.length <= before)
+    await replica.submit.write(payload)
+
+    const hasJoiner = replica.status.members.length > initialMemberCount
+    if (hasJoiner) latenciesMs.push(performance.now() - sentMs)
+  } while (replica.status.upToDate.length <= initialMemberCount)
+
   return latenciesMs
 }
 
-/** Adds ballast to the state, in commands of a megabyte each. */
-export async function fill(replica: BenchReplica, megabytes: number): Promise<number> {
-  let left = megabytes
-  await inParallel(fillsInFlight, async () => {
-    if (left-- <= 0) return false
-    const strings = Array.from({ length: perMegabyte }, (_, place) =>
-      `${left}.${place}.`.padEnd(kilobyte, 'x'),
+/** Grows the state by one megabyte per command, and returns the total megabytes of ballast. */
+export async function addBallast(replica: BenchmarkReplica, megabytes: number): Promise<number> {
+  await repeatConcurrently(megabytes, fillsInFlight, async (batch) => {
+    const remaining = megabytes - 1 - batch
+    const strings = Array.from({ length: stringsPerMegabyte }, (_, index) =>
+      `${remaining}.${index}.`.padEnd(ballastStringLength, 'x'),
     )
     await replica.submit.fill(strings)
-    return true
   })
+
   return replica.state.ballast.length
 }
 
-/** Writes this many entries into the table of the state. Returns the size of the table. */
-export async function seat({ submit }: BenchReplica, entries: number): Promise<number> {
-  let from = 0
-  let size = 0
-  await inParallel(fillsInFlight, async () => {
-    if (from >= entries) return false
-    const count = Math.min(seatsInCommand, entries - from)
-    from += count
-    size = Math.max(size, await submit.seat({ from: from - count, count }))
-    return true
+/** Writes `seats` entries into the state's table, and returns the size of the table. */
+export async function addSeats({ submit }: BenchmarkReplica, seats: number): Promise<number> {
+  const batches = Math.ceil(seats / seatsPerCommand)
+  let tableSize = 0
+
+  await repeatConcurrently(batches, fillsInFlight, async (batch) => {
+    const from = batch * seatsPerCommand
+    const count = Math.min(seatsPerCommand, seats - from)
+    tableSize = Math.max(tableSize, await submit.seat({ from, count }))
   })
-  return size
+
+  return tableSize
 }

@@ -1,43 +1,50 @@
-// The machine of the benches' replicas: a counter, ballast that makes the state large, and optionally a
-// table.
+// The state machine that the replica benchmarks run. It counts writes, and can be given a large state in the
+// form of either plain strings or a table.
 
 import { defineMachine, Table } from '@quorate/core'
-import { keyOf, type Seat, seatOf } from '../seats.ts'
+import { createSeat, type Seat, seatKey } from '../seats.ts'
 
-export interface Contents {
+export interface State {
   readonly writes: number
+
+  /** Payload of the most recent write. */
   readonly last: string
+
+  /** Data whose only purpose is to make the state large. */
   readonly ballast: readonly (readonly string[])[]
+
   readonly seats: Table<Seat> | null
 }
 
-/** A range of table entries. */
-export interface Places {
+export interface SeatRange {
   readonly from: number
   readonly count: number
 }
 
-/** @param seats whether the state has a table, which makes each command a little more expensive */
-export const machineOf = (seats: boolean) =>
-  defineMachine({
+/** The table is optional because having one makes every command slightly more expensive. */
+export function createMachine({ hasTable }: { readonly hasTable: boolean }) {
+  return defineMachine({
     name: 'bench',
     version: 1,
-    initial: (): Contents => ({ writes: 0, last: '', ballast: [], seats: seats ? new Table<Seat>() : null }),
+    initial: (): State => ({ writes: 0, last: '', ballast: [], seats: hasTable ? new Table<Seat>() : null }),
     reducers: {
-      write(state, text: string) {
+      write(state, payload: string) {
         state.writes += 1
-        state.last = text
+        state.last = payload
         return state.writes
       },
-      /** Adds ballast. */
+
       fill(state, strings: string[]) {
         state.ballast.push(strings)
         return state.ballast.length
       },
-      /** Writes a range of table entries. */
-      seat(state, { from, count }: Places) {
-        for (let place = from; place < from + count; place++) state.seats?.set(keyOf(place), seatOf(place))
+
+      seat(state, { from, count }: SeatRange) {
+        for (let index = from; index < from + count; index++) {
+          state.seats?.set(seatKey(index), createSeat(index))
+        }
         return state.seats?.size ?? 0
       },
     },
   })
+}

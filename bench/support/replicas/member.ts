@@ -1,100 +1,122 @@
-// One replica on `cpgTransport`, in a process of its own that `members.ts` starts. Argument: its settings, as
-// JSON.
+// A process that runs one replica on Corosync, under the control of members.ts. It reports that it is ready
+// once the replica has caught up with its group.
+//
+// Usage: member.ts SETTINGS_JSON
 
 import { openReplica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { measureCalls } from '../callers.ts'
-import { eventually } from '../eventually.ts'
-import { type Commands, serveCommands } from '../line-program.ts'
-import { fill, load, loadDuringJoin, seat } from './loads.ts'
-import { machineOf } from './machine.ts'
+import { eventuallyTrue } from '../eventually.ts'
+import { serveCommands } from '../line-program.ts'
+import { addBallast, addSeats, measureWrites, measureWritesDuringJoin } from './loads.ts'
+import { createMachine } from './machine.ts'
 import { memoryUse, memoryUseAfterGc } from './memory-use.ts'
 import { type TimedSnapshot, TimedStorage } from './timed-storage.ts'
 
 export interface MemberSettings {
   readonly voters: readonly number[]
   readonly group: string
-  /** Folder of its storage, or `null` for none. */
+
+  /** The data directory, or `null` to keep everything in memory. */
   readonly storagePath: string | null
+
   /**
-   * True if the state has a table, whose entries are called seats. The log then retains few entries, so that
-   * joiners receive a snapshot.
+   * True if the state has a table of seats. The log then retains few entries, so that joiners get a snapshot.
    */
   readonly seats: boolean
-  /** False to run without the direct channel. */
+
+  /** False to run without the direct channel, which lets replicas bypass Corosync's ring. */
   readonly direct: boolean
 }
 
-/** How a replica caught up with its group. */
-export interface Joined {
-  /** Time from opening its storage until it had joined. */
+/** Describes how a replica caught up with its group. */
+export interface JoinStats {
+  /** Time that it took to open the data directory and join. */
   readonly openMs: number
-  /** Time from its join until it had caught up. */
+
+  /** Time that it took to catch up after joining. */
   readonly readyAfterMs: number
-  /** Bytes of the snapshot that it received, or 0 if it received only entries. */
+
+  /** Size of the snapshot that the replica received, or 0 if it received only log entries. */
   readonly snapshotBytes: number
 }
 
 const readyTimeoutMs = 120_000
 
 const { voters, group, storagePath, seats, direct } = JSON.parse(process.argv[2] ?? '') as MemberSettings
-const beginMs = performance.now()
+
+const startMs = performance.now()
 const storage = storagePath === null ? undefined : new TimedStorage(await openStorage({ path: storagePath }))
-const transport = cpgTransport()
-// As in production, the determinism guard is off.
 const replica = await openReplica({
-  machine: machineOf(seats),
+  machine: createMachine({ hasTable: seats }),
   group,
   voters,
   storage,
+  // The determinism guard is off, as in production.
   guard: false,
-  transport: direct
-    ? transport
-    : { ...transport, join: (group, listener) => transport.join(group, listener) },
+  transport: createTransport(),
   ...(seats && { limits: { retainedEntriesMax: 16 } }),
 })
-const joinedMs = performance.now()
-let snapshotBytes = 0
-replica.on('transfer', ({ snapshot, bytes }) => {
-  if (snapshot !== null) snapshotBytes = bytes
-})
-await replica.ready({ deadlineMs: readyTimeoutMs })
-const joined: Joined = {
-  openMs: joinedMs - beginMs,
-  readyAfterMs: performance.now() - joinedMs,
-  snapshotBytes,
+const joinStats = await catchUp()
+
+function createTransport(): ReturnType<typeof cpgTransport> {
+  const transport = cpgTransport()
+  if (direct) return transport
+
+  // Drop the remaining argument of `join`, with which the replica asks for the direct channel.
+  return { ...transport, join: (name, listener) => transport.join(name, listener) }
 }
 
-/** Stores a snapshot of this replica's state while nothing else happens. */
-async function snapshot(): Promise<TimedSnapshot | undefined> {
-  const stored = storage?.nextSnapshot()
+async function catchUp(): Promise<JoinStats> {
+  const joinedMs = performance.now()
+  let snapshotBytes = 0
+  replica.on('transfer', ({ snapshot, bytes }) => {
+    if (snapshot !== null) snapshotBytes = bytes
+  })
+
+  await replica.ready({ deadlineMs: readyTimeoutMs })
+  return { openMs: joinedMs - startMs, readyAfterMs: performance.now() - joinedMs, snapshotBytes }
+}
+
+/** Makes the otherwise idle replica store a snapshot, by briefly shortening its snapshot interval. */
+async function measureSnapshot(): Promise<TimedSnapshot | undefined> {
+  const nextSnapshot = storage?.nextSnapshot()
   replica.admin.tune({ timeouts: { snapshotMs: 1 } })
   await replica.submit.write('one more')
-  const timed = await stored
+
+  const snapshot = await nextSnapshot
   replica.admin.tune({ timeouts: { snapshotMs: undefined } })
-  return timed
+  return snapshot
 }
 
-const commands: Commands = {
-  load: (inFlight = 1, milliseconds = 1000) => load(replica, inFlight, milliseconds),
-  loadDuringJoin: () => loadDuringJoin(replica),
-  read: (milliseconds = 1000) => measureCalls(() => replica.read(({ writes }) => writes), 1, milliseconds),
-  fill: (megabytes = 1) => fill(replica, megabytes),
-  seat: (entries = 1) => seat(replica, entries),
-  seats: () => replica.read((state) => state.seats?.size),
-  joined: () => joined,
-  untilComplete: () =>
-    eventually('all voters to be up to date and connected', async () => {
-      const { upToDate, unconnected } = replica.status
-      return (upToDate.length === voters.length && unconnected.length === 0) || undefined
-    }),
-  writes: () => replica.read(({ writes }) => writes),
-  snapshot,
+async function isGroupComplete(): Promise<boolean> {
+  const { upToDate, unconnected } = replica.status
+  return upToDate.length === voters.length && unconnected.length === 0
+}
+
+function readWriteCount(): Promise<number> {
+  return replica.read(({ writes }) => writes)
+}
+
+await serveCommands({
+  // Setup.
+  fill: (megabytes = 1) => addBallast(replica, megabytes),
+  seat: (count = 1) => addSeats(replica, count),
+  untilComplete: () => eventuallyTrue('all voters to be up to date and connected', isGroupComplete),
+
+  // Measurements.
+  load: (callers = 1, durationMs = 1000) => measureWrites(replica, callers, durationMs),
+  loadDuringJoin: () => measureWritesDuringJoin(replica),
+  read: (durationMs = 1000) => measureCalls(readWriteCount, 1, durationMs),
+  snapshot: measureSnapshot,
+  joined: () => joinStats,
   memoryUse,
   memoryUseAfterGc,
-}
 
-await serveCommands(commands)
+  // Counts for checking that the replicas agree.
+  writes: readWriteCount,
+  seats: () => replica.read((state) => state.seats?.size),
+})
 await replica.close()
 process.exit()

@@ -1,21 +1,24 @@
-// The replicas of a cluster: one process on each node.
+// Controls a group of replicas. Each node of the cluster runs one member, which is a process of member.ts.
 
 import { join } from 'node:path'
 import type { CorosyncCluster } from '@quorate/testkit'
-import type { Measured } from '../callers.ts'
+import type { CallStats } from '../callers.ts'
 import { LineProgram, sourceCommand } from '../line-program.ts'
 import type { MemberSettings } from './member.ts'
 
-const program = new URL('member.ts', import.meta.url)
+const memberSource = new URL('member.ts', import.meta.url)
 
 export interface MembersOptions {
   /** Default: `'bench'`. */
   readonly group?: string
-  /** Folder in which each replica gets a storage. Without a folder, the replicas have no storage. */
+
+  /** Parent of the replicas' data directories. Without it, they keep everything in memory. */
   readonly storageFolder?: string
-  /** Whether the state has a table, whose entries are called seats. Default: false. */
+
+  /** Whether the state has a table of seats. Default: false. */
   readonly seats?: boolean
-  /** Whether the replicas have the direct channel. Default: true. */
+
+  /** Whether the replicas may bypass Corosync's ring through the direct channel. Default: true. */
   readonly direct?: boolean
 }
 
@@ -29,30 +32,32 @@ export class Members {
     this.#options = options
   }
 
-  /** Starts replicas. Resolves when they have caught up. */
+  /** Starts replicas, by default on all nodes, and waits until they have caught up. */
   async start(nodeids: readonly number[] = this.#nodeids): Promise<void> {
     for (const nodeid of nodeids) {
-      const command = sourceCommand(program, JSON.stringify(this.#settings(nodeid)))
+      const command = sourceCommand(memberSource, JSON.stringify(this.#settings(nodeid)))
       this.#members.set(nodeid, new LineProgram(this.#cluster.node(nodeid), command))
     }
-    await Promise.all(nodeids.map((nodeid) => this.#member(nodeid).respond()))
+
+    await Promise.all(nodeids.map((nodeid) => this.#member(nodeid).readLine()))
   }
 
-  load(nodeid: number, inFlight: number, milliseconds: number): Promise<Measured> {
-    return this.ask<Measured>(nodeid, `load ${inFlight} ${milliseconds}`)
+  measureWrites(nodeid: number, callers: number, durationMs: number): Promise<CallStats> {
+    return this.call<CallStats>(nodeid, `load ${callers} ${durationMs}`)
   }
 
   /**
-   * Loads all replicas at once, each with `inFlight` callers. Returns the sum of their commits per second.
+   * Writes through all replicas concurrently, with `callers` on each. Returns the total commits per second.
    */
-  async loadAll(inFlight: number, milliseconds: number): Promise<number> {
-    const measured = await Promise.all(
-      this.#nodeids.map((nodeid) => this.load(nodeid, inFlight, milliseconds)),
+  async measureTotalRate(callers: number, durationMs: number): Promise<number> {
+    const stats = await Promise.all(
+      this.#nodeids.map((nodeid) => this.measureWrites(nodeid, callers, durationMs)),
     )
-    return measured.reduce((sum, { perSecond }) => sum + perSecond, 0)
+    return stats.reduce((sum, { perSecond }) => sum + perSecond, 0)
   }
 
-  ask<T>(nodeid: number, command: string): Promise<T> {
+  /** Runs one of the commands in member.ts on a node whose replica is running. */
+  call<T>(nodeid: number, command: string): Promise<T> {
     return this.#member(nodeid).call<T>(command)
   }
 
@@ -62,19 +67,19 @@ export class Members {
     this.#members.delete(nodeid)
   }
 
-  /** @throws {Error} the replicas have applied different numbers of writes */
-  async check(): Promise<void> {
-    const counts = await Promise.all(this.#nodeids.map((nodeid) => this.ask<number>(nodeid, 'writes')))
+  /** @throws {Error} if the replicas have applied different numbers of writes */
+  async checkConsistency(): Promise<void> {
+    const counts = await Promise.all(this.#nodeids.map((nodeid) => this.call<number>(nodeid, 'writes')))
     if (new Set(counts).size !== 1) {
       throw new Error(`The replicas applied different numbers of writes: ${counts}`)
     }
   }
 
-  async end(): Promise<void> {
-    await Promise.all([...this.#members.values()].map((member) => member.end()))
+  async stop(): Promise<void> {
+    await Promise.all([...this.#members.values()].map((member) => member.stop()))
   }
 
-  /** Returns the path of a replica's storage, or `null` if it has none. */
+  /** Returns a replica's data directory, or `null` if it has none. */
   storagePath(nodeid: number): string | null {
     const { storageFolder } = this.#options
     return storageFolder === undefined ? null : join(storageFolder, `node-${nodeid}`)

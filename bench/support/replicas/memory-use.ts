@@ -1,13 +1,23 @@
-// Memory of this process, with and without garbage.
+// Measures the memory use of a process. The current process can also be measured after a forced garbage
+// collection.
 
+import { readFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 /** Sizes in bytes. */
 export interface MemoryUse {
   readonly resident: number
-  /** The JavaScript heap, and memory outside of it that its objects own. */
+
+  /** The JavaScript heap, plus the external memory that its objects own. */
   readonly heap: number
+}
+
+/** @throws {Error} if the process has exited */
+export function readResidentBytes(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+  const kibibytes = /^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]
+  return Number(kibibytes) * 1024
 }
 
 export function memoryUse(): MemoryUse {
@@ -17,19 +27,18 @@ export function memoryUse(): MemoryUse {
 
 let collectGarbage: (() => void) | undefined
 
-/**
- * Collects all garbage, and then measures the memory. This takes two collections, because the first frees no
- * memory outside of the heap.
- */
 export function memoryUseAfterGc(): MemoryUse {
-  collectGarbage ??= exposedCollection()
+  collectGarbage ??= exposeGc()
+
+  // Collect twice, because the first collection does not free external memory.
   collectGarbage()
   collectGarbage()
+
   return memoryUse()
 }
 
-/** Returns V8's `gc` function. Only contexts that are created after the flag is set have it. */
-function exposedCollection(): () => void {
+/** Returns V8's `gc` function, which only exists in contexts that are created after the flag is set. */
+function exposeGc(): () => void {
   setFlagsFromString('--expose-gc')
   return runInNewContext('gc') as () => void
 }

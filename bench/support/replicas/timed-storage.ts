@@ -1,4 +1,5 @@
-// A storage that measures how long it takes to store a snapshot, from its first chunk on.
+// Wraps a storage backend to time its snapshots. A snapshot is written as a series of chunks, and is timed
+// from the first chunk until the write that completes it is durable.
 
 import type { Storage } from '@quorate/core'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
@@ -10,10 +11,13 @@ export interface TimedSnapshot {
 
 export class TimedStorage implements Storage {
   readonly #storage: Storage
-  #beginMs = 0
-  #bytes = 0
-  /** Resolves the promise of `nextSnapshot`. */
-  #stored: ((snapshot: TimedSnapshot) => void) | undefined
+
+  // Progress of the snapshot that is being written.
+  #snapshotStartMs = 0
+  #snapshotBytes = 0
+
+  /** Resolves the promise that `nextSnapshot` returned, if one is pending. */
+  #onSnapshotStored: ((snapshot: TimedSnapshot) => void) | undefined
 
   constructor(storage: Storage) {
     this.#storage = storage
@@ -22,7 +26,7 @@ export class TimedStorage implements Storage {
   /** Resolves when the next snapshot is stored completely. */
   nextSnapshot(): Promise<TimedSnapshot> {
     return new Promise((resolve) => {
-      this.#stored = resolve
+      this.#onSnapshotStored = resolve
     })
   }
 
@@ -31,15 +35,20 @@ export class TimedStorage implements Storage {
   }
 
   write(write: StorageWrite, done: (error?: Error) => void): void {
-    if (write.chunk?.offset === 0) [this.#beginMs, this.#bytes] = [performance.now(), 0]
-    this.#bytes += write.chunk?.bytes.length ?? 0
-    // The next snapshot may begin before this one is stored.
-    const beginMs = this.#beginMs
-    const bytes = this.#bytes
+    if (write.chunk?.offset === 0) {
+      this.#snapshotStartMs = performance.now()
+      this.#snapshotBytes = 0
+    }
+    this.#snapshotBytes += write.chunk?.bytes.length ?? 0
+
+    // Copy the progress, because the next snapshot may start before this write finishes.
+    const startMs = this.#snapshotStartMs
+    const bytes = this.#snapshotBytes
+
     this.#storage.write(write, (error) => {
       if (error === undefined && write.snapshot !== undefined) {
-        this.#stored?.({ milliseconds: performance.now() - beginMs, bytes })
-        this.#stored = undefined
+        this.#onSnapshotStored?.({ milliseconds: performance.now() - startMs, bytes })
+        this.#onSnapshotStored = undefined
       }
       done(error)
     })

@@ -1,6 +1,6 @@
-// etcd 3.5 from scripts/install-peers.sh, with its defaults: heartbeats every 100 ms, elections after 1,000
-// ms, and a sync for each batch of its log. Its peers encrypt their traffic, as the nodes of
-// `quorate cluster init` do.
+// Runs etcd 3.5, as installed by scripts/install-peers.sh. It keeps its defaults: a heartbeat every 100 ms,
+// an election timeout of 1,000 ms, and one sync per batch of log entries. Peer traffic is encrypted, as it is
+// in a cluster created by `quorate cluster init`.
 
 import { join } from 'node:path'
 import { peers } from '../../../test/support/peers.ts'
@@ -12,16 +12,26 @@ const peerPort = 2380
 export const etcd: ServerSystem = {
   name: 'etcd',
   packages: [],
-  prepare: ({ id, address }, nodes, folder) => [
-    peers.etcd,
-    ...['--name', `node${id}`, '--data-dir', join(folder, 'data')],
-    ...['--listen-client-urls', `http://0.0.0.0:${clientPort}`],
-    ...['--advertise-client-urls', `http://${address}:${clientPort}`],
-    ...['--listen-peer-urls', `https://${address}:${peerPort}`],
-    ...['--initial-advertise-peer-urls', `https://${address}:${peerPort}`],
-    '--peer-auto-tls',
-    '--initial-cluster',
-    nodes.map((node) => `node${node.id}=https://${node.address}:${peerPort}`).join(),
-    ...['--logger', 'zap', '--log-level', 'warn'],
-  ],
+
+  prepare({ id, address }, nodes, folder) {
+    const members = nodes.map((node) => `node${node.id}=${peerUrl(node.address)}`)
+
+    return [
+      peers.etcd,
+      ...['--name', `node${id}`],
+      ...['--data-dir', join(folder, 'data')],
+      ...['--listen-client-urls', `http://0.0.0.0:${clientPort}`],
+      ...['--advertise-client-urls', `http://${address}:${clientPort}`],
+      ...['--listen-peer-urls', peerUrl(address)],
+      ...['--initial-advertise-peer-urls', peerUrl(address)],
+      '--peer-auto-tls',
+      ...['--initial-cluster', members.join(',')],
+      ...['--logger', 'zap'],
+      ...['--log-level', 'warn'],
+    ]
+  },
+}
+
+function peerUrl(address: string): string {
+  return `https://${address}:${peerPort}`
 }

@@ -1,110 +1,121 @@
-// Runs a server of one system on each of several nodes.
+// Starts and kills the servers of one system, such as etcd. Each node runs one server, whose output goes to a
+// log file so that errors can quote it.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterNode } from '@quorate/testkit'
-import type { BenchCluster } from '../bench-cluster.ts'
+import type { BenchmarkCluster } from '../bench-cluster.ts'
 import { connect } from '../clients/connect.ts'
-import { type Command, type LineProgram, realTime } from '../line-program.ts'
+import {
+  type CommandLine,
+  highestPriority,
+  type LineProgram,
+  type Priority,
+  withPriority,
+} from '../line-program.ts'
 
-/** Quorate, or a system with which it is compared. */
+/** Describes how to run Quorate, or a system that it is compared with. */
 export interface ServerSystem {
   readonly name: string
-  /** Debian packages that it needs. */
+
+  /** Debian packages that the system needs. */
   readonly packages: readonly string[]
-  /** Writes the configuration of a node's server into `folder`. Returns the command that runs the server. */
-  prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): Command
+
+  /** Writes a server's configuration into `folder`, and returns the command line that runs the server. */
+  prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): CommandLine
+
   /**
-   * Starts a client, and resolves when the servers respond. Default: the client in `clients/` that has this
-   * `name`.
+   * Starts a client, and waits until the servers respond. Defaults to the client in ../clients/ for `name`.
    */
-  connect?(cluster: BenchCluster, token: string | undefined): Promise<LineProgram>
+  connect?(cluster: BenchmarkCluster, token: string | undefined): Promise<LineProgram>
 }
 
-const lastCharacters = 2000
+const logTailLength = 2000
 
 export class Servers {
   readonly #system: ServerSystem
-  readonly #scheduling: readonly string[]
-  readonly #commands: ReadonlyMap<ClusterNode, Command>
+  readonly #priority: Priority
   readonly #folder: string
-  readonly #running: Map<ClusterNode, ChildProcess> = new Map()
+  readonly #commandLines = new Map<ClusterNode, CommandLine>()
+  readonly #running = new Map<ClusterNode, ChildProcess>()
 
   /**
-   * @param folder folder on the disk that the bench measures; each server gets a subfolder
-   * @param scheduling command that sets the priority of the servers and their clients; empty for the normal
-   * one
+   * Writes the configuration of every server, but does not start any.
+   *
+   * @param folder a folder on the disk being measured, in which each server gets a subfolder
+   * @param priority applies to both the servers and their clients
    */
   constructor(
     nodes: readonly ClusterNode[],
     system: ServerSystem,
     folder: string,
-    scheduling: readonly string[] = realTime,
+    priority: Priority = highestPriority,
   ) {
-    this.#scheduling = scheduling
     this.#system = system
+    this.#priority = priority
     this.#folder = folder
-    this.#commands = new Map(
-      nodes.map((node) => {
-        const own = join(folder, `node-${node.id}`)
-        mkdirSync(own, { recursive: true })
-        return [node, system.prepare(node, nodes, own)]
-      }),
-    )
+
+    for (const node of nodes) {
+      const nodeFolder = join(folder, `node-${node.id}`)
+      mkdirSync(nodeFolder, { recursive: true })
+      this.#commandLines.set(node, system.prepare(node, nodes, nodeFolder))
+    }
   }
 
-  /** Starts the servers, and does not wait until they serve. */
-  start(nodes: Iterable<ClusterNode> = this.#commands.keys()): this {
+  /** Starts the servers without waiting for them to become ready. */
+  start(nodes: Iterable<ClusterNode> = this.#commandLines.keys()): void {
     for (const node of nodes) {
-      const [program, ...args] = [
-        ...this.#scheduling,
-        ...(this.#commands.get(node) as Command),
-      ] as unknown as Command
-      const log = openSync(this.#log(node), 'a')
-      this.#running.set(node, node.spawn(program, args, { stdio: ['ignore', log, log] }))
-      closeSync(log)
+      const commandLine = this.#commandLines.get(node) as CommandLine
+      const [executable, ...args] = withPriority(this.#priority, commandLine)
+
+      const logFd = openSync(this.#logPath(node), 'a')
+      this.#running.set(node, node.spawn(executable, args, { stdio: ['ignore', logFd, logFd] }))
+      closeSync(logFd)
     }
-    return this
   }
 
   /**
-   * Waits until the servers serve. Returns a client.
+   * Waits until the servers respond, and returns a client.
    *
-   * @throws {Error} they do not serve; the message contains their output
+   * @throws {Error} if they never respond. The message includes their output.
    */
-  async connect(cluster: BenchCluster, token?: string): Promise<LineProgram> {
+  async connect(cluster: BenchmarkCluster, token?: string): Promise<LineProgram> {
+    const system = this.#system
+
     try {
-      return await (this.#system.connect?.(cluster, token) ??
-        connect(cluster, this.#system.name, { scheduling: this.#scheduling, token }))
+      if (system.connect !== undefined) return await system.connect(cluster, token)
+      return await connect(cluster, system.name, { priority: this.#priority, token })
     } catch (cause) {
-      const outputs = [...this.#commands.keys()].map((node) => `node ${node.id}: ${this.#lastOutput(node)}`)
-      const message = `The servers of ${this.#system.name} do not serve. They have written:\n${outputs.join('\n')}`
+      const logs = [...this.#commandLines.keys()].map((node) => `node ${node.id}: ${this.#readLogTail(node)}`)
+      const message = `The ${system.name} servers are not responding. Their output:\n${logs.join('\n')}`
       throw new Error(message, { cause })
     }
   }
 
-  /** @param node a node whose server runs */
+  /** The node's server must be running. */
   pid(node: ClusterNode): number {
     return this.#running.get(node)?.pid as number
   }
 
-  /** Sends SIGKILL, and waits for the end. */
+  /** Sends SIGKILL, and waits for the server to exit. */
   async kill(node: ClusterNode): Promise<void> {
     const child = this.#running.get(node) as ChildProcess
     this.#running.delete(node)
-    if (!child.kill('SIGKILL')) {
-      throw new Error(`The server of node ${node.id} had already ended: ${this.#lastOutput(node)}`)
+
+    const wasRunning = child.kill('SIGKILL')
+    if (!wasRunning) {
+      throw new Error(`The server on node ${node.id} had already exited: ${this.#readLogTail(node)}`)
     }
     await once(child, 'exit')
   }
 
-  #lastOutput(node: ClusterNode): string {
-    return readFileSync(this.#log(node), 'utf8').slice(-lastCharacters)
+  #readLogTail(node: ClusterNode): string {
+    return readFileSync(this.#logPath(node), 'utf8').slice(-logTailLength)
   }
 
-  #log(node: ClusterNode): string {
+  #logPath(node: ClusterNode): string {
     return join(this.#folder, `node-${node.id}.log`)
   }
 }
