@@ -14,7 +14,6 @@ import type { CallStats } from './support/callers.ts'
 import { connect } from './support/clients/connect.ts'
 import { servicePort } from './support/clients/quorate.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import { medianRow, pluck, ratioRow, subtractTrials } from './support/figures.ts'
 import {
   LineProgram,
   quorateCommand,
@@ -22,6 +21,7 @@ import {
   schedulingClass,
   sourceCommand,
 } from './support/line-program.ts'
+import { medianRow, pluck, ratioRow, subtractTrials } from './support/results.ts'
 
 interface Effort {
   readonly trials: number

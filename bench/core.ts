@@ -3,7 +3,7 @@
 
 import type { Bench, Row } from '../scripts/bench/bench.ts'
 import { type CommitStats, checkConsistency, type Load, measureCommits, openGroup } from './core/group.ts'
-import { median, pluck, row } from './support/figures.ts'
+import { median, pluck, row } from './support/results.ts'
 
 const loads: readonly Load[] = [
   { name: '1', origins: 1, inFlight: 1 },

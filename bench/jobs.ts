@@ -17,8 +17,8 @@ import { BenchmarkCluster, relaxedTokenMs } from './support/bench-cluster.ts'
 import type { CallStats } from './support/callers.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
 import { eventually } from './support/eventually.ts'
-import { median, medianRow, pluck, ratioRow, row } from './support/figures.ts'
 import { type LineProgram, schedulingClass } from './support/line-program.ts'
+import { median, medianRow, pluck, ratioRow, row } from './support/results.ts'
 
 interface Effort {
   readonly trials: number

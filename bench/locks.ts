@@ -6,9 +6,9 @@ import { startLockService } from './locks/start.ts'
 import { BenchmarkCluster, relaxedTokenMs } from './support/bench-cluster.ts'
 import type { CallStats } from './support/callers.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import { medianRow, pluck, ratioRow, row } from './support/figures.ts'
 import { type LineProgram, schedulingClass } from './support/line-program.ts'
 import type { MemoryUse } from './support/replicas/memory-use.ts'
+import { medianRow, pluck, ratioRow, row } from './support/results.ts'
 
 interface Effort {
   readonly trials: number

@@ -5,8 +5,8 @@ import { defaultReplicaLimits } from '@quorate/core/internal'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts } from '../scripts/bench/bench.ts'
 import { Samples } from './memory/samples.ts'
-import { row } from './support/figures.ts'
 import { Members } from './support/replicas/members.ts'
+import { row } from './support/results.ts'
 
 const nodeCount = 3
 const tokenMs = 1000

@@ -4,7 +4,7 @@
 
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { fronts, OverloadTest } from '../test/support/overload/overload.ts'
-import { median, row } from './support/figures.ts'
+import { median, row } from './support/results.ts'
 
 /** Selects the routes to attack by their titles. */
 const targetPatterns: Efforts<RegExp> = {

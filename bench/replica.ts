@@ -8,10 +8,10 @@ import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.t
 import { measureReads } from './replica/reads.ts'
 import type { CallStats } from './support/callers.ts'
 import { compilePeer } from './support/compile.ts'
-import { divideTrials, median, pluck, quantile, row } from './support/figures.ts'
 import { type CommandLine, sourceCommand } from './support/line-program.ts'
 import type { JoinStats } from './support/replicas/member.ts'
 import { Members } from './support/replicas/members.ts'
+import { divideTrials, median, pluck, quantile, row } from './support/results.ts'
 import { Peers } from './transport/peers.ts'
 
 interface Effort {

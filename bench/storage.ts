@@ -10,11 +10,11 @@ import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.t
 import { type CommitEffort, measureCommits } from './storage/commits.ts'
 import type { LogKind, RestartTimes } from './storage/restart.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import { median, pluck, row } from './support/figures.ts'
 import { sourceCommand } from './support/line-program.ts'
 import type { JoinStats } from './support/replicas/member.ts'
 import { Members } from './support/replicas/members.ts'
 import type { TimedSnapshot } from './support/replicas/timed-storage.ts'
+import { median, pluck, row } from './support/results.ts'
 
 interface Effort extends CommitEffort {
   /** Number of commands in the log that a replica restarts from. */

@@ -6,7 +6,7 @@ import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { Stores } from './store/stores.ts'
 import { BenchmarkCluster } from './support/bench-cluster.ts'
-import { row } from './support/figures.ts'
+import { row } from './support/results.ts'
 
 const efforts: Efforts<{ readonly keys: number }> = {
   thorough: { keys: 1_000_000 },

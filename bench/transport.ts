@@ -6,8 +6,8 @@ import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
 import { type CompiledPeer, compilePeer, packageVersion, runTool } from './support/compile.ts'
-import { row } from './support/figures.ts'
 import { schedulingClass, sourceCommand } from './support/line-program.ts'
+import { row } from './support/results.ts'
 import {
   type Contestants,
   compareRoundTrips,

@@ -7,8 +7,8 @@ import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { relaxedTokenMs } from './support/bench-cluster.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import { row } from './support/figures.ts'
 import { LineProgram, normalPriority, sourceCommand } from './support/line-program.ts'
+import { row } from './support/results.ts'
 import type { WriterStats } from './upgrade/member.ts'
 
 const tableSizes: Efforts<readonly number[]> = {

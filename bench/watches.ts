@@ -10,8 +10,8 @@ import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'
 import { BenchmarkCluster, relaxedHttpLimits, relaxedTokenMs } from './support/bench-cluster.ts'
 import type { CallStats } from './support/callers.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import { medianRow, pluck, ratioRow } from './support/figures.ts'
 import { LineProgram, normalPriority, sourceCommand } from './support/line-program.ts'
+import { medianRow, pluck, ratioRow } from './support/results.ts'
 import { port } from './watches/service.ts'
 
 const efforts: Efforts<{ readonly trials: number; readonly teams: number; readonly measureMs: number }> = {

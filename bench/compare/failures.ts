@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Row } from '../../scripts/bench/bench.ts'
-import { medianRow, ratioRow } from '../support/figures.ts'
+import { medianRow, ratioRow } from '../support/results.ts'
 import { etcd } from '../support/servers/etcd.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'

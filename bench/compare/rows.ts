@@ -2,7 +2,7 @@
 // Quorate's ratios to the other systems. The name of a result ends in its unit, as in `write_1_ms`.
 
 import type { Row } from '../../scripts/bench/bench.ts'
-import { medianRow, ratioRow } from '../support/figures.ts'
+import { medianRow, ratioRow } from '../support/results.ts'
 import { backgroundResults, resultTitles, type SystemName, systemNames } from './workloads.ts'
 
 const unitsBySuffix = { per_s: '/s', ms: 'ms', us: 'µs', s: 's', mb: 'MB' }

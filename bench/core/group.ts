@@ -1,7 +1,7 @@
 // Runs three replicas on the in-memory network in this process, and measures them under load.
 
 import { defineMachine, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
-import { quantile } from '../support/figures.ts'
+import { quantile } from '../support/results.ts'
 
 const machine = defineMachine({
   name: 'bench',

@@ -4,11 +4,13 @@ import { type Point, Series, slopePerMinute } from './series.ts'
 
 function seriesOf(bytesByNode: Readonly<Record<number, readonly number[]>>): Series {
   const series = new Series()
+
   for (const [nodeid, bytes] of Object.entries(bytesByNode)) {
     bytes.forEach((each, minute) => {
       series.add(Number(nodeid), minute, each)
     })
   }
+
   return series
 }
 
@@ -48,7 +50,9 @@ test('points may be unevenly spaced and unsorted', () => {
 
 test('outliers do not change the slope', () => {
   const outliers = line((minute) => (minute % 6 === 0 ? 1000 : minute))
+
   const slope = slopePerMinute(outliers)
+
   ok(Math.abs(slope - 1) < 0.01, `${slope}`)
 })
 

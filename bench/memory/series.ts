@@ -2,7 +2,7 @@
 // growth.
 
 import type { Row } from '../../scripts/bench/bench.ts'
-import { median, row } from '../support/figures.ts'
+import { median, row } from '../support/results.ts'
 
 const bytesPerMegabyte = 1_000_000
 

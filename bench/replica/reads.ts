@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { BenchContext, Row } from '../../scripts/bench/bench.ts'
 import type { CallStats } from '../support/callers.ts'
-import { medianRow, ratioRow, row } from '../support/figures.ts'
 import { Members } from '../support/replicas/members.ts'
+import { medianRow, ratioRow, row } from '../support/results.ts'
 
 interface Effort {
   readonly trials: number

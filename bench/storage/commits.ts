@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { BenchContext, Row } from '../../scripts/bench/bench.ts'
 import type { CallStats } from '../support/callers.ts'
-import { divideTrials, median, medianRow, pluck, ratioRow, row } from '../support/figures.ts'
 import { LineProgram, sourceCommand } from '../support/line-program.ts'
 import { Members } from '../support/replicas/members.ts'
+import { divideTrials, median, medianRow, pluck, ratioRow, row } from '../support/results.ts'
 
 export interface CommitEffort {
   readonly trials: number

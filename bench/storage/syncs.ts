@@ -7,7 +7,7 @@
 import { fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { median } from '../support/figures.ts'
+import { median } from '../support/results.ts'
 
 const blockBytes = 4096
 const blockCount = 1024

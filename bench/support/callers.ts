@@ -2,7 +2,7 @@
 // returned, so the number of callers is the maximum number of calls in flight.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { quantile } from './figures.ts'
+import { quantile } from './results.ts'
 
 export interface CallStats {
   readonly count: number

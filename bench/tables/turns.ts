@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { quantile } from '../support/figures.ts'
+import { quantile } from '../support/results.ts'
 
 /** The first field in this file is the main thread's CPU time in nanoseconds. */
 const schedstatPath = `/proc/self/task/${process.pid}/schedstat`

@@ -1,7 +1,7 @@
 // Measures our transport and the C program in turn, for several trials. Their speeds are compared within each
 // trial, so it hardly matters if the host is slow for some time.
 
-import { divideTrials, median, pluck, quantile } from '../support/figures.ts'
+import { divideTrials, median, pluck, quantile } from '../support/results.ts'
 import type { Peers } from './peers.ts'
 
 /**

@@ -6,8 +6,8 @@ import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { connect } from '@quorate/client'
 import { measureCalls, repeatConcurrently } from '../support/callers.ts'
-import { median } from '../support/figures.ts'
 import { serveCommands } from '../support/line-program.ts'
+import { median } from '../support/results.ts'
 import { personsPerTeam, rowsPerPerson, type service } from './service.ts'
 
 type Client = ReturnType<typeof openClient>

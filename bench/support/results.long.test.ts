@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { medianRow, ratioRow } from './figures.ts'
+import { medianRow, ratioRow } from './results.ts'
 
 test('a result has the median and the range of its values', () => {
   equal(medianRow('write_us', [9, 3, 5], 'µs'), {
