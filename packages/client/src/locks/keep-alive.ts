@@ -34,10 +34,9 @@ export async function keepAlive(
     for (;;) {
       // The holder can rely on its locks only until the grace period starts.
       const safeMs = Math.max(1, ttlMs - opening.graceMs)
-      await pause(renewalDelayMs(sentAtMs, safeMs, true), { signal })
+      await pause(renewalDelayMs(sentAtMs, safeMs, { isConfirmed: true }), { signal })
 
-      // Once the lease has ended, `ask` throws instead of renewing, which would only keep unused locks
-      // blocked.
+      // Renewing after the lease has expired would only keep unused locks blocked, so `ask` throws instead.
       const policy = policies.renewal('session-ended', sentAtMs + safeMs)
       const response = await calls.nodes.ask(request, { signal, untilMs: Number.POSITIVE_INFINITY }, policy)
 

@@ -18,11 +18,15 @@ export function defaultGraceMs(ttlMs: number): number {
  * that a slow response does not reduce the time available for surviving an outage.
  *
  * @param sentAtMs on the clock of `performance.now()`
- * @param isConfirmed whether the last renewal succeeded. A failed one is retried sooner
+ * @param lastRenewal whether the last renewal succeeded. A failed one is retried sooner
  */
-export function renewalDelayMs(sentAtMs: number, safeMs: number, isConfirmed: boolean): number {
+export function renewalDelayMs(
+  sentAtMs: number,
+  safeMs: number,
+  lastRenewal: { readonly isConfirmed: boolean },
+): number {
   const retryIntervalMs = Math.min(safeMs / retriesPerSafeTime, retryIntervalMsMax)
-  const intervalMs = isConfirmed ? safeMs / renewalsPerSafeTime : retryIntervalMs
+  const intervalMs = lastRenewal.isConfirmed ? safeMs / renewalsPerSafeTime : retryIntervalMs
   return sentAtMs + intervalMs - performance.now()
 }
 

@@ -15,9 +15,16 @@ import { type ClientKind, findKind } from './clients.ts'
 export const turnMs = 10
 
 /**
- * The stages of a request, from the highest priority to the lowest. A node finishes a client's requests
- * before it starts new ones, because half-built responses would otherwise fill its memory. For the same
- * reason, `resume` is a stack: the work that paused last resumes first.
+ * The stages of a request, from the highest priority to the lowest:
+ *
+ * - `send` writes a response to its socket.
+ * - `encode` turns a result into a response.
+ * - `resume` continues a long read that paused.
+ * - `handle` runs the operation.
+ * - `begin` parses new input, or starts on the next chunk of a stream.
+ *
+ * A node finishes a client's requests before it starts new ones, because half-built responses would otherwise
+ * fill its memory. For the same reason, `resume` is a stack: the work that paused last resumes first.
  */
 const stages = ['send', 'encode', 'resume', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
@@ -61,7 +68,10 @@ export class FairScheduler {
 
   #client: Requester = nobody
 
-  /** The requester of the last task, until that task's microtasks have run and queued work can continue. */
+  /**
+   * The requester whose microtasks may still be pending, or `null` if the scheduler is idle. It is set when
+   * `call` or a queue starts a task, and cleared when `#serveAll` runs out of work or time.
+   */
   #microtaskOwner: Requester | null = null
 
   /** True if the node has accepted a connection in this turn of the event loop. */
@@ -84,33 +94,33 @@ export class FairScheduler {
   }
 
   /** Runs a task immediately if the node is not busy, and queues it otherwise. The task must not throw. */
-  run(client: Requester, stage: Stage, task: Task): void {
+  run(requester: Requester, stage: Stage, task: Task): void {
     if (this.isFree()) {
-      this.runFor(client, task)
+      this.runFor(requester, task)
     } else {
-      this.#enqueue(client, stage, task)
+      this.#enqueue(requester, stage, task)
     }
   }
 
   /**
    * Like `run`, but passes on the task's result or error. The code that awaits it counts as part of the task.
    */
-  call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
+  call<T>(requester: Requester, stage: Stage, task: () => T): T | Promise<T> {
     // The call that is already running may carry on. A bare name does not qualify, because it can stand for
     // many calls.
-    if (typeof client !== 'string' && client === this.#microtaskOwner && this.hasTime()) {
-      return this.runFor(client, task)
+    if (typeof requester !== 'string' && requester === this.#microtaskOwner && this.hasTime()) {
+      return this.runFor(requester, task)
     }
 
     // On an idle node, run the task now, and serve whatever is queued behind it once its microtasks are done.
     if (this.isFree() && this.#microtaskOwner === null) {
-      this.#microtaskOwner = client
+      this.#microtaskOwner = requester
       void Promise.resolve().then(drainMicrotasks).then(this.#serveAll)
-      return this.runFor(client, task)
+      return this.runFor(requester, task)
     }
 
     return new Promise((resolve, reject) =>
-      this.#enqueue(client, stage, () => {
+      this.#enqueue(requester, stage, () => {
         try {
           resolve(task())
         } catch (error) {
@@ -125,15 +135,15 @@ export class FairScheduler {
    * rejects.
    */
   after<Value, T>(
-    client: Requester,
+    requester: Requester,
     stage: Stage,
     waiting: Promise<Value>,
     next: (value: Value) => T | Promise<T>,
   ): Promise<T> {
     return waiting.then(
-      (value) => this.call(client, stage, () => next(value)) as T | Promise<T>,
+      (value) => this.call(requester, stage, () => next(value)) as T | Promise<T>,
       (error) =>
-        this.call(client, stage, (): never => {
+        this.call(requester, stage, (): never => {
           throw error
         }),
     )
@@ -158,15 +168,21 @@ export class FairScheduler {
     setImmediate(this.#nextTurn)
   }
 
-  /** Returns whether new work can start immediately: this turn has time, and no work waits. */
+  /**
+   * Returns whether new work can start immediately, because this turn has time and nothing is queued. Like
+   * `hasTime`, it starts the turn's clock, on the assumption that the caller is about to do that work.
+   */
   isFree(): boolean {
     return this.hasTime() && !this.#hasQueuedWork
   }
 
-  /** Runs a short task immediately. The work that it schedules belongs to this client. */
-  runFor<T>(client: Requester, task: () => T): T {
+  /**
+   * Runs a short task immediately, bypassing the queues. Any work that it schedules is charged to
+   * `requester`.
+   */
+  runFor<T>(requester: Requester, task: () => T): T {
     const outer = this.#client
-    this.#client = client
+    this.#client = requester
     try {
       return task()
     } finally {

@@ -114,7 +114,7 @@ async function keepAlive(
   let ttlMs = firstTtlMs
 
   for (;;) {
-    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, isConfirmed), { signal: lease.signal })
+    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, { isConfirmed }), { signal: lease.signal })
     if (lease.signal.aborted) return
 
     sentAtMs = performance.now()

@@ -4,7 +4,7 @@
 // Some members would be left out of that round too, because they cannot run the agreed versions or because
 // another process claims their node's vote. Their requests would only keep interrupting the others, so such a
 // member stands down: it sends neither REFUSE nor PREPARE until the view changes or it accepts an INSTALL
-// after all (R5.6). `state.uncounted` is set for as long as this lasts.
+// after all (R5.6). Meanwhile `state.uncounted` holds the reason, which here is `left-out`.
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
@@ -34,7 +34,8 @@ export function standDownIfLeftOut(state: State, round: PromiseState, response: 
     return
   }
 
-  // The group's current versions are those of the highest epoch.
+  // The group's current versions are those of the highest epoch, which we track in `round.shownEpoch`. A
+  // blank member has no data, and so knows nothing about them.
   const { blank, epoch, agreed } = promise
   const isHighestSoFar = round.shownEpoch === null || compareBallots(epoch.ballot, round.shownEpoch) > 0
   if (blank || !isHighestSoFar) return
@@ -44,8 +45,8 @@ export function standDownIfLeftOut(state: State, round: PromiseState, response: 
 }
 
 /**
- * Whether a PROMISE comes from another voter or standby in this replica's group. An earlier generation does
- * not qualify, because its versions no longer apply.
+ * Whether a PROMISE comes from another voter or standby in this replica's group. It does not count if our
+ * generation replaces the sender's, because the sender's versions then no longer apply.
  */
 function isRelevant(state: State, { from, promise }: PrepareResponse): boolean {
   if (from.incarnation === state.self.incarnation || promise.role === 'learner') return false
