@@ -83,6 +83,7 @@ async function exerciseLocks(curl: Curl, loseFirstNode?: () => Promise<void>): P
   is(bob.status, 'waiting')
   is(await call(3, '/commands/renew', { name, token, ttlMs: 60_000 }), 'held')
 
+  // The lock passes to Cyd, who never renews it, and then to Bob.
   await call(3, '/commands/release', { name, token })
   await waitUntil(
     async () => (await call(2, '/commands/renew', { name, token: bob.token, ttlMs: 60_000 })) === 'held',
@@ -111,13 +112,15 @@ test('lock-service: an expired lock passes to a waiting caller, and the CLI call
 
   equal(await cli('config', 'set', 'waitersMax', '0').exit, [0, null])
   const second = acquire('a')
+
+  // Exit code 3 means that the service rejected the command.
   equal(await second.exit, [3, null])
   ok(second.output.startsWith('queue-full: '))
 
   // As with `| head -1`, the watch stops when it finds that nobody reads its next line.
   watch.child.stdout?.destroy()
   await acquire('b').exit
-  equal(await watch.exit, [141, null])
+  equal(await watch.exit, [141, null]) // 128 + SIGPIPE
 })
 
 onDaemons('lock-service: a lock survives the node that granted it', async () => {
@@ -192,6 +195,8 @@ async function exerciseScheduler(
   await call(1, '/commands/add', { name: 'ping', cron: '* * * * * *', url: await hook.expect(/at (\S+)\n/) })
   const [dueAt, token] = (await hook.expect(/run ping-(\d+ \d+)\n/)).split(' ').map(Number)
   const id = await disturb()
+
+  // The retry has the same idempotency key and a higher fencing token, and another run follows it.
   ok(Number(await hook.expect(new RegExp(`run .*\nrun ping-${dueAt} (\\d+)\nrun`))) > Number(token))
 
   const [first] = await call(id, '/queries/history')
@@ -210,6 +215,8 @@ test('job-scheduler: a failed run is retried', async () => {
 onDaemons('job-scheduler: another node retries a run whose node was killed', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const { curl, kill, terminal } = await startOnDaemons(cluster, 'job-scheduler', '--insecure')
+
+  // This webhook never responds to its first request, so the run is still open when its node is killed.
   const hook = cluster.node(1).spawn(process.execPath, [...webhookArgs(''), cluster.node(1).address])
 
   await exerciseScheduler(curl, hook, async () => {

@@ -7,6 +7,8 @@ import { clusterUnavailable } from '@quorate/testkit'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 
+const usageExitCode = 2
+
 function bench(...args: string[]) {
   return benchWithEnv({}, ...args)
 }
@@ -23,7 +25,7 @@ function benchWithEnv(env: NodeJS.ProcessEnv, ...args: string[]) {
 test('an unknown benchmark is rejected with a list of all benchmarks', () => {
   const { status, stderr, stdout } = bench('no-such-bench')
 
-  is(status, 2)
+  is(status, usageExitCode)
   match(stderr, 'Name one benchmark: ')
   is(stdout, '')
 })
@@ -31,7 +33,7 @@ test('an unknown benchmark is rejected with a list of all benchmarks', () => {
 test('an unknown option is rejected', () => {
   const { status, stderr } = bench('--quik')
 
-  is(status, 2)
+  is(status, usageExitCode)
   match(stderr, "unknown option '--quik'")
 })
 
@@ -43,7 +45,7 @@ for (const [args, message] of [
   test(`${args.join(' ')} is rejected before anything is measured`, () => {
     const { status, stderr, stdout } = bench(...args)
 
-    is(status, 2)
+    is(status, usageExitCode)
     match(stderr, message)
     is(stdout, '')
   })

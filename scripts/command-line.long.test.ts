@@ -6,6 +6,8 @@ import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 
+const usageExitCode = 2
+
 function runScript(script: string, argument: string) {
   const nodeArgs = [...process.execArgv, join(root, `scripts/${script}.ts`), argument]
   return spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
@@ -23,7 +25,7 @@ for (const script of ['check', 'coverage', 'simulate']) {
     test(`${script} rejects ${argument}`, () => {
       const { status, stdout, stderr } = runScript(script, argument)
 
-      is(status, 2)
+      is(status, usageExitCode)
       is(stdout, '')
       match(stderr, new RegExp(`^.+\\nSee npm run ${script} -- --help\\.\\n$`))
     })
@@ -34,14 +36,14 @@ for (const script of ['nemesis', 'simulate']) {
   test(`${script} rejects an unknown fault, and --list-faults prints the known ones`, () => {
     const { status, stderr } = runScript(script, '--fault=no-such-fault')
 
-    is(status, 2)
+    is(status, usageExitCode)
     match(stderr, 'There is no fault "no-such-fault". --list-faults prints all.')
     match(runScript(script, '--list-faults').stdout, /^commit-on-own-delivery$/m)
   })
 }
 
 for (const argument of ['--seeds=0', '--jobs=0', '--nodes=4']) {
-  test(`simulate rejects ${argument}`, () => is(runScript('simulate', argument).status, 2))
+  test(`simulate rejects ${argument}`, () => is(runScript('simulate', argument).status, usageExitCode))
 }
 
 test.run()

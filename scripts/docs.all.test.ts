@@ -15,6 +15,7 @@ test('a link to a missing page or heading is reported as broken', () => {
   const links = ['/', '#top', './index.html#top', 'https://example.org/', '#bottom', '/gone.html']
   writeFileSync(join(folder, 'index.html'), `<h1 id="top">${links.map((link) => `<a href="${link}">`)}`)
 
+  // The link is the fourth word of each message, and a comma follows it.
   equal(
     findBrokenLinks(folder).map((line) => line.split(' ')[3]),
     ['#bottom,', '/gone.html,'],

@@ -56,6 +56,8 @@ test('npm run embed installs a working replica without the server or zod', async
   match(readFileSync(join(root, 'README.md'), 'utf8'), '\nnpm run embed -- ../app\n')
 
   const embed = ['run', 'embed', '--', project]
+
+  // The first attempt fails in the empty folder, and prints the command that prepares it.
   const { errors } = await outcomeOf('npm', embed)
   const [, advice = 'false'] = /Run this there: (.*)/.exec(errors) ?? []
   await run('sh', ['-c', advice], project)
@@ -78,6 +80,8 @@ test('npm run embed installs a working replica without the server or zod', async
   )
 
   writeFileSync(join(project, 'app.js'), application)
+
+  // The second run continues with the count that the first one stored.
   for (const count of [1, 2]) is(await run(process.execPath, ['app.js'], project), `${count}\n`)
 })
 

@@ -8,6 +8,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { faultsWithoutTest } from './simulate/seeded-faults.ts'
 
+const usageExitCode = 2
+
 function simulateJson(...args: string[]): {
   readonly status: number | null
   readonly printed: Record<string, unknown>
@@ -81,7 +83,7 @@ for (const [args, advice] of [
 
     const { status, stderr } = spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
 
-    assert.is(status, 2)
+    assert.is(status, usageExitCode)
     assert.match(stderr, advice)
   })
 }

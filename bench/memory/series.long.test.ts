@@ -6,8 +6,8 @@ function seriesOf(bytesByNode: Readonly<Record<number, readonly number[]>>): Ser
   const series = new Series()
 
   for (const [nodeid, bytes] of Object.entries(bytesByNode)) {
-    bytes.forEach((each, minute) => {
-      series.add(Number(nodeid), minute, each)
+    bytes.forEach((sample, minute) => {
+      series.add(Number(nodeid), minute, sample)
     })
   }
 
@@ -35,7 +35,7 @@ test('too few samples are an error', () => {
 })
 
 const line = (valueAt: (minute: number) => number): Point[] =>
-  Array.from({ length: 60 }, (_, place) => ({ minute: place / 2, value: valueAt(place / 2) }))
+  Array.from({ length: 60 }, (_, index) => ({ minute: index / 2, value: valueAt(index / 2) }))
 
 test('the slope of a line does not depend on its first value', () => {
   is(slopePerMinute(line((minute) => 100 + 3 * minute)), 3)

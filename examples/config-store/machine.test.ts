@@ -22,6 +22,8 @@ test('`valueBytesMax` limits the size of a value in bytes', () => {
   stage.submit.$settings({ valueBytesMax: 4 })
 
   stage.submit.put({ key, value: 'blue' })
+
+  // This word also has four characters, but takes five bytes in UTF-8.
   assert.throws(() => stage.submit.put({ key, value: 'grün' }), { code: 'too-large' })
 })
 

@@ -127,6 +127,8 @@ test('on three daemons, it keeps working through a SIGKILL and a partition', asy
   is(held.signal.aborted, true)
   await quorate(one, 'kv put shop/greeting Hi')
   await waitForNextRun(restarted, second)
+
+  // The isolated node still serves the old greeting, but cannot get the lock for a report.
   equal([await curl(three, '/'), await curl(three, '/report', '-XPOST')], ['Welcome', ''])
 
   await cluster.heal()
@@ -136,6 +138,7 @@ test('on three daemons, it keeps working through a SIGKILL and a partition', asy
   await quorate(three, `backup ${folder}/backup`)
   await quorate(three, `restore ${folder}/backup ${folder}/restored`)
 
+  // No run was executed twice.
   const runs = listRuns([...apps, restarted])
   equal(runs, [...new Set(runs)])
 

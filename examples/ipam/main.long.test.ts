@@ -55,6 +55,8 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
     await using pinnedClient = connect<typeof v1.service>(group.url(nodeid))
     leases.push(await pinnedClient.submit.allocate({ pool: 'lan', owner: 'ann' }))
     equal(await pinnedClient.query.leasesOf('ann'), leases)
+
+    // The group stays on version 1 until its last node is upgraded.
     if (nodeid < 3) is(group.node(nodeid).replica.version, 1)
   }
 
@@ -63,6 +65,7 @@ test('calls continue during an upgrade, and a lease of version 1 can be renewed 
   is((await ipam.query.pools()).get('lan')?.length, 2)
   is((await ipam.submit.allocate({ pool: 'lan', owner: 'bob' })).address, '10.0.1.1')
 
+  // The old client's watch continues, and starts over exactly once.
   while (!(await watch.next()).value?.some(({ key }) => key === '10.0.1.1'));
   is(watchRestarts, 1)
 

@@ -30,6 +30,7 @@ test('a hold expires unless a payment is in progress', () => {
   const listTaken = () => [...stage.state.seats].filter(([, { status }]) => status !== 'free')
   equal(listTaken(), [['A2', { holder: 'user:ann', status: 'paying' }]])
 
+  // The payment is declined, which frees the seat.
   stage.endEffect('A2', { status: 'done', result: false })
   equal(listTaken(), [])
 })

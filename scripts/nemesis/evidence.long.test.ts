@@ -24,6 +24,7 @@ function saveRun(finalState: FinalState | null): string {
 }
 
 test('a saved run reveals a lost command, even if no client read its value', () => {
+  // Write 7 was confirmed, so there is one violation if the final state lacks it, and none otherwise.
   for (const applied of [[7], []]) {
     const folder = saveRun({ contents: { '0/a': { value: applied[0] ?? 0, applied } }, atMs: 10 })
     is(judgeEvidence(folder).length, 1 - applied.length)

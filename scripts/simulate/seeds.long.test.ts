@@ -8,6 +8,7 @@ test('only the first 20 violations are printed during a run', () => {
   const violations = Array.from({ length: 15 }, (_, seed) => ({ seed, invariant: 'I1', text: 'I1: wrong' }))
   const result = { type: 'seeds', runs: 20, steps: 0, waiting: [], violations, events: {} } as const
 
+  // Each call adds 15 violations, and returns those that are still to be printed.
   equal(
     [1, 2, 3].map(() => addResult(total, result).length),
     [15, 5, 0],

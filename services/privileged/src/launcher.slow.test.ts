@@ -128,6 +128,7 @@ test('while this process hangs, a command is killed when its lease expires, even
   const launched = launch(own, 'echo $$; exec yes', { lease })
   const pid = await launched.pid()
 
+  // Shortens the lease, waits until the launcher is told, and then blocks the event loop to prevent renewals.
   remainingMs = 1_000
   await waitUntil(() => isSent)
   while (!hasEnded(pid)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)

@@ -41,6 +41,7 @@ rootTest(
 
     const [, output] = await run(opened.launcher, command)
 
+    // Expects the user, only its own group, the umask and the home, and no ignored signals or capabilities.
     match(output, /^nobody\n65534\n0022\n\/\nSigIgn:\t0+\nCapPrm:\t0+\nCapEff:\t0+\n$/)
     is(
       (await run(opened.launcher, 'id -un; pwd', { user: 'daemon', directory: undefined }))[1],
@@ -91,6 +92,7 @@ rootTest('a user list that anyone but root can write permits nobody', async () =
   await using opened = await open()
   const { launcher, usersFile } = opened
 
+  // The file is writable by its group, by everybody, or by an owner other than root.
   for (const [owner, mode] of [
     [0, 0o664],
     [0, 0o646],
@@ -106,10 +108,15 @@ rootTest('a user list that anyone but root can write permits nobody', async () =
 
 rootTest('a malformed request closes the connection and kills its commands', async () => {
   await using privileged = await servePrivileged(['nobody'])
+
+  // The words are the id, the deadline, the user, the directory, the number of arguments, and the arguments.
   const start = encode('start', 1, fromNow(3_600_000), '', '/', 3, '/bin/sh', '-c', 'echo "<$$>"; sleep 1000')
+
+  // A message and each of its words start with a four-byte length. `cutOff` ends within a word's length.
   const tooLong = Buffer.from('ffffffff', 'hex')
   const cutOff = Buffer.from('00000002ffff', 'hex')
 
+  // Sending `start` a second time is malformed, because its id is in use.
   for (const request of [start, tooLong, cutOff, encode(), encode('kill', 1, 1), encode('renew', 1, 'inf')]) {
     const socket = connect(privileged.socket)
     let responses = ''

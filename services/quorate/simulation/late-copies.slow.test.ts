@@ -60,7 +60,7 @@ for (const [name, { before, later }] of Object.entries(cases)) {
       await client.part('ledger').submit.give()
       await client.admin.submit.resume({ node: 1 })
 
-      // The request is late, and the client's message that cancels it is lost.
+      // The request is late, and the client's message that cancels it is lost. Port 8081 is node 1.
       const sockets = cluster.listConnections().filter(({ remotePort }) => remotePort === 8081)
       for (const socket of sockets) socket.arrivalMs = performance.now() + 8_000
       const confirmed = calls[name as keyof typeof calls](client.admin.submit)

@@ -25,6 +25,7 @@ test('a seed produces the same entries and times whether it runs alone or after 
 
   const { events } = await runSimulation(replay, { seeds: 2 })
 
+  // Both runs play the same seed and name an event after their digest, so equal digests leave one name.
   is(Object.keys(events).filter((name) => name.startsWith('digest')).length, 1)
 })
 

@@ -8,6 +8,8 @@ import { equal, is, match } from 'uvu/assert'
 import { run, start } from './main-process.test-support.ts'
 import { tour } from './tour.ts'
 
+const sigintExitCode = 130
+
 test('--json prints one object per step', async () => {
   const { stdout, code } = await run('--once', '--json')
   is(code, 0)
@@ -26,7 +28,7 @@ test('Ctrl-C stops the tour with a message', async () => {
   await once(child.stdout, 'data')
   child.kill('SIGINT')
 
-  equal(await once(child, 'exit'), [130, null])
+  equal(await once(child, 'exit'), [sigintExitCode, null])
   match(await stderr, 'Interrupted before the end of the tour.')
 })
 

@@ -62,7 +62,8 @@ async function checkReports(): Promise<void> {
 
 for (const { title } of tour) {
   test(`the step "${title}" raises no false alarm`, async () => {
-    // The sample load changes the digest every few seconds, so the page would soon show another one.
+    // A step's text must not quote a digest (eight hex digits): the sample load changes the digest every few
+    // seconds, so the page would soon show another one.
     not.match(await playground.runStep(), /\b[\da-f]{8}\b/)
     await checkReports()
   })
@@ -75,11 +76,11 @@ for (const action of actions) {
     const before = await readStart()
 
     await playground.act(action, 3)
-    const process = await playground.until('node 3 is listed', (_, { nodes }) => nodes[2]?.process)
+    const processState = await playground.until('node 3 is listed', (_, { nodes }) => nodes[2]?.process)
     await checkReports()
     await playground.recover()
 
-    is((await readStart()) === before, process === 'running')
+    is((await readStart()) === before, processState === 'running')
 
     await waitUntil(async () => (await readStatus(1)).standing.ok)
     await checkReports()

@@ -92,6 +92,7 @@ test('a change is rejected if its condition does not hold', async ({ client }) =
 })
 
 test('all pages of a listing share one revision, and non-UTF-8 keys stay distinct', async ({ client }) => {
+  // The bytes 0xfe and 0xff, which both decode to the replacement character.
   const names = ['/g==', '/w==']
   const large = 'x'.repeat(300_000)
   await client.putAll([
@@ -107,6 +108,7 @@ test('all pages of a listing share one revision, and non-UTF-8 keys stay distinc
     [['b', undefined], ...names.map((name) => ['\ufffd', name])],
   )
 
+  // A listing fails if its revision is compacted between two pages. Repeating a compaction changes nothing.
   const overtaken = client.list()
   await overtaken.next()
   await client.delete('c')
@@ -157,6 +159,8 @@ test('a prefix with more keys than one request may change is deleted in batches'
   is(await errorCode(client.putAll(contents)), 'too-large')
   is(await errorCode(client.deletePrefix('')), 'bad-request')
   is(await client.deletePrefix('a/'), 3)
+
+  // `putAll` made revision 2, so a put at revision 5 shows that the deletion took two batches.
   equal([(await collect(client.list())).map(({ key }) => key), await client.put('b', '')], [['a', 'a0'], 5])
 })
 
@@ -181,6 +185,8 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
   const put = (key: string, revision: number): KeyChange => ({ type: 'put', key, value: 'x', revision })
   const item = (...changes: KeyChange[]): string => `event: item\ndata: ${JSON.stringify(changes)}\n\n`
   const last = item(put('b', 3), put('c', 3), { type: 'current', revision: 3 })
+
+  // Responses by request body. The first breaks off within revision 3, so the client must resume after 2.
   const streams: Record<string, string> = {
     '{"prefix":"","after":1}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
     '{"prefix":"","after":2}': last,

@@ -50,6 +50,8 @@ test('the size of kept values is checked before any of them is copied', () => {
   const stage = withLongValues()
   const failing: TransactionStep[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
 
+  // A request may keep 8 MiB of values. If the steps ran before the check, `failing` would cause another
+  // error, because it keeps the value of a deleted key.
   throws(() => stage.write([...puts(9, 'keep'), ...failing]), isTooLarge)
   ok(stage.write(puts(8, 'keep')).succeeded)
 })
@@ -73,6 +75,7 @@ test('a compaction drops large values over several log entries', () => {
     return state.changes.size
   })
 
+  // Each sweep drops 8 MiB, and the current value stays.
   equal(remaining, [13, 5, 1])
 })
 
@@ -102,6 +105,8 @@ test("a watch looks up a key's previous value only once, however often a transac
 test('the ranges in a request share a limit on rows read, even if they return no rows', () => {
   const short = Buffer.from('x')
   const stage = new Stage(puts(400, short), puts(1_000, short, 'often'))
+
+  // No key falls into this range of revisions, because the first write has revision 2.
   const none = [1, 1] as const
   const queries: RangeQuery[] = [
     { range: all, filter: { createRevision: none, modRevision: none } },

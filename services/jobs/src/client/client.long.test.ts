@@ -55,6 +55,8 @@ function openFeed(replica: JobsReplica, run: Run) {
   return { next, nextStatus: () => next()?.map((value) => value.type === 'end' && value.run.status) }
 }
 
+// Job definitions
+
 test('a job is created, replaced, paused and deleted', async ({ client }) => {
   const first = await client.put('backup', yearly)
   equal(first, { revision: first.revision, created: true, changed: true })
@@ -148,6 +150,8 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
       client.work({ [name]: () => {} }),
       group.node(1).replica.submit.put({ name, spec: yearly, condition: 'any', by: 'ann' }),
     ].map(errorCode)
+
+    // The API rejects the four client calls. The last call bypasses it, so the machine rejects that one.
     equal(await Promise.all(codes), [...Array(4).fill('bad-request'), 'invalid'], name)
   }
 
@@ -171,6 +175,8 @@ test("a job's next run time is known as soon as the job is stored", async ({ cli
   await client.delete('new')
 })
 
+// Schedules and listings
+
 test('a job is listed with its upcoming run times', async ({ client }) => {
   await client.put('leap', { cron: '0 0 29 2 *', command: 'x' })
   await client.put('hourly', {
@@ -184,6 +190,7 @@ test('a job is listed with its upcoming run times', async ({ client }) => {
   for (const timeMs of leap?.next ?? []) match(new Date(timeMs).toISOString(), /-02-29T00:00:00/)
   is(leap?.nextMs, leap?.next[0])
 
+  // The job expires in two and a half hours, which leaves time for two runs.
   const hourly = await client.get('hourly')
   is(hourly?.next.length, 2)
   is((hourly?.next[1] ?? 0) - (hourly?.next[0] ?? 0), 3_600_000)
@@ -218,6 +225,7 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   }
   await client.pause('list/b')
 
+  // Returns the names on a page, followed by its cursor.
   const names = async (input: object): Promise<string[]> => {
     const { items, cursor } = await query(group, 'list', input)
     return [...items.map(({ name }: { name: string }) => name), cursor]
@@ -233,6 +241,8 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   equal(await names({ state: 'paused' }), ['list/b', null])
   equal(await names({ prefix: 'list/', state: 'failed' }), [null])
 })
+
+// Runs and handlers
 
 test('a run can be started manually, followed live and found by its output', async ({ client }) => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'))
@@ -374,6 +384,7 @@ test('if a handler logs more than is kept, the output of its run says how much w
   const [run = 0] = await client.run('talk')
   const parts = (await collect(client.follow(run))).filter((event) => event.type === 'output')
 
+  // `log` adds a newline, which makes a million characters. Only the last 65,536 are kept.
   is(
     parts.reduce((sum, { missed, text }) => sum + missed + text.length, 0),
     1_000_000,
@@ -398,6 +409,7 @@ test('a node at its handler limit rejects new handlers but accepts known ones', 
     return [status, () => stop.abort()]
   }
 
+  // Each handler takes one of a node's 200 labels. Some are in use already, so a second hundred does not fit.
   const [first, closeFirst] = await open('a')
   const [second] = await open('b')
   const [again, closeAgain] = await open('a')
@@ -436,6 +448,8 @@ test('runs are paginated newest first, and a waiting run can be stopped', async 
   await client.stop(ids[0] as number)
 })
 
+// Following runs and changes
+
 test('a client that follows a run learns how much of a long output it has missed', async () => {
   const server = createStandIn(({ method }, response) => {
     // This stand-in has no WebSocket.
@@ -451,6 +465,8 @@ test('a client that follows a run learns how much of a long output it has missed
   const events = reader.follow(1)
 
   equal((await events.next()).value, { type: 'output', text: 'abc', missed: 0 })
+
+  // `xyz` ends at offset 10, so it starts at 7, four characters after the end of `abc`.
   equal((await events.next()).value, { type: 'output', text: 'xyz', missed: 4 })
 
   server.close()
@@ -484,6 +500,8 @@ test('the event `end` is also sent for a run that was just deleted', async ({ cl
   const [[, run]] = [...(await replica.read(({ runs }) => runs.where('job', 'brief')))] as [[string, Run]]
   await client.delete('brief')
   await waitUntil(async () => (await client.getRun(run.id)) === null)
+
+  // Waits until this replica has applied the deletion, too.
   await replica.read(() => null)
 
   const feed = openFeed(replica, run)
@@ -547,7 +565,7 @@ test("when a node's labels change, `changes` reports that any job may have chang
     host: 'host1',
   })
 
-  // Changes by earlier tests may still be reported.
+  // Changes by earlier tests may still be reported. An empty list stands for any job.
   for await (const jobs of changes) if (jobs.length === 0) break
   stop.abort()
 })

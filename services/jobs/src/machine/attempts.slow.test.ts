@@ -215,6 +215,8 @@ test('a run is missed if its node is lost before the start and no other node tak
   const jobs = withWaitingRun()
 
   jobs.lose(1)
+
+  // `missedFor` is one day by default.
   jobs.pass('1d 1s')
 
   is(jobs.get(1).status, 'missed')
@@ -305,6 +307,7 @@ test('a node cannot start an attempt that was stopped or lost, or that has an un
   const reportStart = (attempt: number) =>
     submit.report({ begun: [{ run: 1, attempt, token: 5 }], output: [] }).begun
 
+  // `reportStart` returns the ids of the runs that may start. Only attempt 1 is expected so far.
   equal(reportStart(2), [])
   equal(reportStart(0), [])
 
@@ -318,6 +321,8 @@ test('a node cannot start an attempt that was stopped or lost, or that has an un
   jobs.stage.startEffect(jobs.effect(1))
   jobs.stop(1)
   equal(reportStart(3), [])
+
+  // There is no run 7.
   equal(submit.report({ begun: [{ run: 7, attempt: 1, token: 5 }], output: [] }).begun, [])
 })
 
@@ -417,6 +422,7 @@ test('a run keeps only its most recent attempts', () => {
     jobs.end(1, { ok: false, output: 'x' })
   }
 
+  // The latest attempt and the ten before it are kept, which are attempts 3 to 13.
   const attempts = listAttempts(jobs.get(1))
   equal([attempts.length, attempts[0]?.attempt, attempts[0]?.output], [11, 3, { start: 2, end: 3 }])
 })

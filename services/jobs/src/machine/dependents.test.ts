@@ -36,6 +36,9 @@ test("an alert keeps the failed run's host and last lines, even after that run i
   jobs.put('alert', { after: '*', on: 'failure' })
 
   const line = `${'x'.repeat(399)}\n`
+
+  // Pairs of an output and the part that an alert keeps: at most 1,000 characters, in whole lines if
+  // possible.
   const expected = [
     ['short', 'short'],
     [line.repeat(3), line.repeat(2)],
@@ -113,6 +116,7 @@ test('`broken` follows only the first failure, and `recovered` only the first su
   equal(runAndListEvents(false), ['failure', 'broken'])
   equal(runAndListEvents(true), ['success', 'recovered'])
 
+  // The job becomes overdue, so its next success also counts as a recovery.
   jobs.pass('2h')
   equal(runAndListEvents(true), ['success', 'recovered'])
 })
@@ -319,6 +323,7 @@ test('a paused job does not become overdue, and its deadline restarts when it is
   jobs.pass('2m')
   equal(jobs.history('alert'), ['03:00 waiting'])
 
+  // Another spelling of the same duration does not repeat the alert.
   jobs.put('backup', { overdueAfter: '60m' })
   jobs.pass('2h')
   equal(jobs.history('alert'), ['03:00 waiting'])

@@ -37,12 +37,16 @@ test('while a run waits for a draining node, later runs still trigger dependent 
 
   jobs.stage.setDraining(3, true)
 
+  // The first round lacks node 3's result, so `b` does not start. The second leaves node 3 out, and starts
+  // `b`.
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2, 3], 0])
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2], 1])
 })
 
 test('the runs that wait for a draining node leave room for the other nodes', () => {
   const jobs = new Jobs()
+
+  // The large spec limits the job to 35 open runs, and a draining node may take only half of them.
   jobs.put('a', { nodes: 'every', overlap: 'allow', command: 'x'.repeat(29_000) })
 
   jobs.stage.setDraining(3, true)

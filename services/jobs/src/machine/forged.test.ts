@@ -55,6 +55,7 @@ test('a job is stored as JSON, whatever was submitted', () => {
 test('a forged job cannot run or be retried more often than the schema allows', () => {
   const jobs = new Jobs()
 
+  // The interval is raised to one second.
   jobs.put('often', forge({ every: '0s', overlap: 'allow' }))
   jobs.pass('3s')
   equal(jobs.history('often').length, 3)
@@ -62,6 +63,8 @@ test('a forged job cannot run or be retried more often than the schema allows', 
   jobs.remove('often')
   jobs.put('a', forge({ retries: 1e9, retryAfter: '0s' }))
   const [run] = jobs.run('a') as [number]
+
+  // The retries are capped at 100.
   for (let attempt = 1; attempt <= 101; attempt++) {
     jobs.fail(run)
     jobs.pass('1h')
@@ -96,6 +99,7 @@ test('an invalid command does not affect other jobs', () => {
     }
   }
 
+  // The forged client name was cut to the maximum length.
   is(jobs.job('a').by.length <= 200, true)
 
   jobs.pass('1h')
@@ -124,6 +128,7 @@ test('a deeply nested input is rejected, because it could stop the group', () =>
   const nested = (levels: number): unknown => (levels === 0 ? 1 : [nested(levels - 1)])
   const jobs = new Jobs()
 
+  // A spec may have 100 levels, including its own.
   jobs.put('a', forge({ input: nested(99) }))
   jobs.stop(jobs.run('a')[0] as number)
 

@@ -69,6 +69,7 @@ test('the oldest runs are deleted if there are too many', () => {
   }
   state.openRuns = 1
 
+  // The limit counts only the three finished runs.
   deleteExcessRuns(state, 3)
   is(state.runs.size, 4)
 
@@ -157,6 +158,7 @@ test('the oldest output is dropped when the total output size exceeds its limit'
   const jobs = new Jobs()
   const text = 'x'.repeat(outputSizeMax)
 
+  // The limit has room for exactly 1,024 full outputs.
   for (let run = 1; run <= 1_025; run++) {
     jobs.put(`${run}`, {})
     jobs.run(`${run}`)

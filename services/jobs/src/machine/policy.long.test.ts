@@ -94,6 +94,7 @@ test('a job that runs each second does not start millions of runs after a long o
   jobs.put('a', { cron: '* * * * * *', missed: 'all', missedFor: '30d' })
   jobs.outage('30d')
 
+  // The first 1,000 seconds, up to 00:16:40, use up `openRunsPerJobMax`. Two records cover all the rest.
   is(jobs.stage.state.openRuns, 1000)
   equal(jobs.history('a').slice(-2), ['00:16:41-01-30 23:59 missed', '01-30 23:59:01-01-31 00:00 skipped'])
 })
@@ -208,12 +209,14 @@ test('missed `all`: an occurrence that was due before the current run started is
   const decide = (startedMs: number) =>
     decideWhenBusy(policyOf({ missed: 'all' }), run, [{ startedMs } as Run], 22_000)
 
+  // The current run started either a second before or a second after the occurrence was due.
   equal([19_000, 21_000].map(decide), ['skip', 'wait'])
 })
 
 test('the limit of open runs is lower for a job with a large spec', () => {
   const jobs = new Jobs()
 
+  // The open runs of a job share a million characters of spec, which allows 20 of this size.
   jobs.put('a', { command: 'x'.repeat(50_000), overlap: 'allow' })
   for (let run = 0; run < 20; run++) jobs.run('a')
 
@@ -227,6 +230,9 @@ test('a job with many open runs leaves room for the runs of other jobs', () => {
   const state = { ...initialState(), settings: defaultSettings } as Draft
 
   for (let id = 1; id <= 200; id++) saveRun(state, { id, job: 'many', endedMs: null, account: null } as Run)
+
+  // This leaves 5,000 free slots in the group. A job may have one open run for every 40 of them, which
+  // is 125.
   state.openRuns = 45_000
 
   equal(

@@ -31,6 +31,7 @@ test('a client can store only its share of jobs, by count and by size', () => {
     'full',
   )
 
+  // Changing a job needs no room, and a job that another client changes moves to that client's share.
   put(jobs, 'job0', { retries: 1 })
   put(jobs, 'job1', { retries: 1 }, 'modest')
   put(jobs, 'more')
@@ -47,6 +48,7 @@ test('a client can schedule only its share of runs per minute', () => {
     const tryPut = (name: string, spec: JobSpec = frequent, by?: string) =>
       codeOf(() => put(jobs, name, spec, by))
 
+    // These jobs use up the default share of 6,000 runs per minute. Pausing one frees nothing.
     for (let count = 0; count < 100; count++) put(jobs, `job${count}`, frequent)
     put(jobs, 'manual')
     jobs.pause('job0')
@@ -58,6 +60,7 @@ test('a client can schedule only its share of runs per minute', () => {
     equal([tryPut('a'), tryPut('b')], [null, 'full'])
     equal([tryPut('a', { every: '2s' }), tryPut('b', { every: '2s' })], [null, null])
 
+    // This makes room for exactly one more job.
     jobs.stage.submit.$settings({ runsPerMinutePerClientMax: 6_060 })
     equal([tryPut('c'), tryPut('d')], [null, 'full'])
   }
@@ -71,6 +74,8 @@ test("runs beyond a client's concurrency limit wait, while other clients' runs s
   const [first = 0] = Array.from({ length: launchedShare }, () => jobs.run('a')).flat()
   const [next = 0, last = 0, other = 0] = ['b', 'b', 'other'].flatMap(jobs.run)
   const attempts = () => [next, last, other].map((run) => jobs.get(run).attempt)
+
+  // A run that still waits has attempt 0.
   equal(attempts(), [0, 0, 1])
 
   jobs.end(first)
@@ -127,6 +132,7 @@ test('a client with too many finished runs loses its own oldest runs', () => {
     jobs.end(jobs.run(name)[0] as number)
   }
 
+  // Run 1 is older, but belongs to another client, so run 2 is deleted.
   equal(
     [1, 2, 3].map((run) => jobs.get(run)?.job),
     ['other', undefined, 'job0'],

@@ -101,6 +101,7 @@ test('a retry goes to another node, even if the node that failed is next in line
   await waitUntil(() => group.get(run).failures > 0)
   const { node } = group.get(run)
 
+  // One run on each of the other nodes makes it the failed node's turn again.
   for (const _ of nodes.slice(1)) await group.ended(await group.start({ command: 'true' }))
   const retry = await group.ended(run)
 

@@ -85,6 +85,8 @@ async function waitForResult(context: Context, id: number): Promise<Run & { text
 
 const runOnce = async (context: Context, spec: JobSpec) => waitForResult(context, await start(context, spec))
 
+// Shell commands
+
 test("a command runs with its job's environment and directory, and its stdout and stderr are captured", async (context) => {
   const command =
     'echo "$QUORATE_JOB $QUORATE_RUN $QUORATE_ATTEMPT $WHO"; echo "$QUORATE_RUN_TOKEN"; pwd >&2; exit 3'
@@ -116,6 +118,7 @@ test('limits apply to a command', async (context) => {
 
   const { text } = await runOnce(context, { command: 'ulimit -t; ulimit -v; nice', limits })
 
+  // `ulimit -v` prints KiB, and 19 is the highest nice value.
   is(text, `7\n1024000\n${Math.min(getPriority() + limits.nice, 19)}\n`)
 
   // The binaries that apply the limits need not be in the job's PATH.
@@ -169,6 +172,7 @@ test('a run that loses its lock is stopped and counts as lost', async (context) 
   const command = 'echo $QUORATE_LOCK_TOKEN; sleep 1000'
   const id = await start(context, { command, lock: 'disk', whenLost: 'fail' })
 
+  // The fake `holdLock` grants every lock with token 7.
   await waitUntil(() => readOutput(context, id) === '7\n')
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   const { status, message } = await waitForResult(context, id)
@@ -207,6 +211,7 @@ test('endless output is reported in small chunks, with pauses between them', asy
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
   await waitForResult(context, id)
 
+  // A report has at most 16,384 characters, and four reports have three pauses of 500 ms between them.
   ok(Math.max(...sizes) < 17_000, `${sizes}`)
   ok(tookMs > 3 * 490, `${tookMs}`)
 })
@@ -266,6 +271,8 @@ test('a node rejects runs that its configuration does not permit, even if the gr
 
   replica.setLabels(replica.state.nodes.get('1')?.labels ?? [])
 })
+
+// HTTP requests and secrets
 
 /** Starts a server that handles one request, and calls `use` with its URL. Returns the request. */
 async function withServer(
@@ -427,6 +434,8 @@ test('a job can be started manually after the final occurrence of its cron expre
   is((await runOnce(context, { cron: '0 0 0 1 1 * 2020', command: 'true' })).status, 'succeeded')
 })
 
+// Handlers in applications
+
 const ann = { name: 'ann', role: 'client', isProven: true, prefixes: null } as const
 const claim = (run: number, token: number) => ({ run, token, client: ann.name })
 
@@ -454,6 +463,8 @@ test('an application executes a run and reports its result', async (context) => 
   const { assigned, disconnect } = connect(context)
   const { run, token, input } = await waitUntil(() => assigned[0])
   equal([run, input], [id, { to: 'ann' }])
+
+  // A renewal with an outdated token is rejected.
   is(await context.applications.renew(claim(id, token - 1)), null)
 
   const lease = await context.applications.renew(claim(id, token))
@@ -462,6 +473,8 @@ test('an application executes a run and reports its result', async (context) => 
 
   const { status, text } = await waitForResult(context, id)
   equal([status, text], ['succeeded', 'sent'])
+
+  // A run can be finished only once.
   is(context.applications.end(claim(id, token), { ok: true }), false)
 
   disconnect()

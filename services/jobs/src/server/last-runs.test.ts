@@ -13,6 +13,7 @@ function passHour(jobs: Jobs, onNode1: 'fail' | 'end' | null): void {
   }
 }
 
+/** Returns the status of the last run, and the statuses of the recent runs, oldest first. */
 function summarize(jobs: Jobs): unknown {
   const { last, recent } = findLastRuns(jobs.stage.state, jobs.job('a'))
   return [last?.status, recent.map(({ status }) => status)]

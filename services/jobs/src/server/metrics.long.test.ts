@@ -65,6 +65,7 @@ test('jobs beyond the limit are only counted', async (context) => {
 
   const { jobs_unmeasured: unmeasured, ...series } = await scrape(context)
 
+  // The two jobs from the first test sort after `a/`, so they are the ones beyond the limit.
   equal([unmeasured, Object.keys(series).length], [2, measuredJobsMax])
 })
 

@@ -56,20 +56,22 @@ test('a session follows the default TTL, never has its lease shortened, and warn
   }
   const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
 
+  // The default TTL is 2.5 times the failure detection time, plus a margin of 7 s.
   await setFailureDetection(8_000)
-  const usual = await client.openSession()
-  const fixed = await client.openSession({ ttlMs: 40_000 })
-  equal([usual.ttlMs, usual.graceMs, warnings], [27_000, 5_000, []])
+  const withDefaultTtl = await client.openSession()
+  const withFixedTtl = await client.openSession({ ttlMs: 40_000 })
+  equal([withDefaultTtl.ttlMs, withDefaultTtl.graceMs, warnings], [27_000, 5_000, []])
 
   await setFailureDetection(24_000)
-  const longer = await renew(usual)
-  equal([longer.ttlMs, (await renew(fixed)).ttlMs], [67_000, 40_000])
+  const longer = await renew(withDefaultTtl)
+  equal([longer.ttlMs, (await renew(withFixedTtl)).ttlMs], [67_000, 40_000])
 
   await setFailureDetection(8_000)
-  const shorter = await renew(usual)
+  const shorter = await renew(withDefaultTtl)
   is(shorter.ttlMs, 27_000)
   ok(shorter.expiresAtMs >= longer.expiresAtMs)
 
+  // The client does not repeat a warning, so these three sessions cause two.
   for (const options of [{ ttlMs: 20_000 }, { ttlMs: 20_000 }, { graceMs: 10_000 }]) {
     await client.openSession(options)
   }

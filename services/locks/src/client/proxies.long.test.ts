@@ -96,6 +96,8 @@ test('a release that fails at the end of a `using` block is retried', async ({ u
   {
     using _ = await session.acquire('block')
   }
+
+  // This waits until the release has succeeded, on its third attempt.
   await session.acquire('block')
 
   await client.close()

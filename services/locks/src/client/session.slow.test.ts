@@ -63,6 +63,8 @@ test('a request may combine exclusive and shared locks and permits', async (cont
   await using both = await a.acquire(['10', shared('2'), permits('pool', 2, 3)])
 
   equal(Object.keys(both.tokens).sort(), ['10', '2', 'pool'])
+
+  // `token` belongs to the first lock of the request, although an object lists the key '2' before '10'.
   is(both.token, both.tokens['10'])
   ok(await b.tryAcquire([shared('2'), permits('pool', 1, 3)]))
   is(await b.tryAcquire(permits('pool', 1, 3)), null)
@@ -177,6 +179,7 @@ test("other clients see a holder's value and a lock's named values", async (cont
 test('a client can close even if a session had expired before `openSession` resolved', async ({ urls }) => {
   const client = new LockClient({ urls })
 
+  // The client relies on a session for its TTL minus the grace, which leaves only 0.01 ms.
   const session = await client.openSession({ ttlMs: 2_000, graceMs: 1_999.99 })
 
   is(session.signal.aborted, true)

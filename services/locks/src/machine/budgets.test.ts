@@ -69,6 +69,7 @@ test('the total memory of all clients is limited', () => {
 
   const granted = ['a', 'b', 'c'].map((session) => fill(stage, session))
 
+  // The total has room for two and a half shares, so the third client gets less.
   equal(granted[0], granted[1])
   ok((granted[2] as number) < (granted[0] as number))
   ok(stage.state.bytes <= bytesMax)
@@ -100,6 +101,7 @@ test('named values are charged to the client that set them', () => {
     assertInvariants(stage.state, session, stage.nowMs)
   }
 
+  // `b` set the value last, so it pays for it, on top of its own session (half of `bytes`).
   ok((stage.state.clients.get('b')?.bytes ?? 0) > 4_000 + bytes / 2)
 
   ask(stage, 'a', exclusive('x'))

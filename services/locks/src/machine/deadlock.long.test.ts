@@ -24,7 +24,10 @@ const test = suite('deadlocks')
 
 let lastId = 0
 
-/** Sends a request with a new id. Returns the cycle that it would close, or `null` if it is accepted. */
+/**
+ * Sends a request with a new id. Returns the cycle that it would close, or `null` if it is accepted. In a
+ * cycle, `b x` means that session `b` waits for lock `x`, and `a2 x` that owner 2 of session `a` does.
+ */
 function tryRequest(stage: Stage, session: string, wants: Want | Want[], options = {}): string[] | null {
   try {
     ask(stage, session, wants, { id: `${++lastId}`, ...options })
@@ -69,6 +72,7 @@ test('a deadlock is found if 50 sessions wait for each other in a ring', () => {
 test('the search and the report stay short even if the cycle is long', () => {
   const short = createRing(50)
 
+  // A report lists at most eight steps.
   throws(
     () => ask(short.stage, short.last, exclusive('s0'), { id: 'next' }),
     (error: Rejection) => (error.data as { cycle: CycleStep[] }).cycle.length === 8,
@@ -108,6 +112,7 @@ test('commands in one log entry share a limit for deadlock searches, but short c
     acquire('b', 'next', 'a'),
   ])
 
+  // The first few searches of the ring use up the limit, and the remaining requests are rejected.
   const rejected = ring.filter(
     (result) => result.status === 'rejected' && result.reason.code === 'too-many-waiters',
   )
@@ -259,6 +264,7 @@ test('no accepted request waits forever, and every rejected request would have',
     rejected += Number(session !== null)
   }
 
+  // Both outcomes must be common, or the test would prove little.
   is(rejected > runs / 10 && rejected < runs * 0.9, true, `${rejected} of ${runs} were refused`)
 })
 

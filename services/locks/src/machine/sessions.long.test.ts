@@ -54,6 +54,7 @@ test('a session survives 8 s without a majority, but its TTL is not reset', () =
   is(ask(stage, 'dead', exclusive('x')).status, 'granted')
   is(stage.submit.keepAlive(['renewed'])[0]?.expiresAtMs, stage.nowMs + 5_000)
 
+  // The outage does not count, so 1.5 s of the TTL remain.
   stage.advance(1_499)
   equal(holders(stage, 'x'), ['dead'])
 
@@ -90,6 +91,7 @@ test('closing a session releases its locks and cancels its waiting requests', ()
   equal([holders(stage, 'x'), waiters(stage, 'z')], [['b'], []])
   is(stage.state.requests.size, 2)
 
+  // Closing it again is not an error.
   stage.submit.closeSession('a')
 })
 
@@ -150,6 +152,8 @@ test('a session with very many locks loses them over several log entries, and ca
 
   stage.tick()
   const { size } = stage.state.holders
+
+  // One entry releases about 1,000 of the 9,000 locks.
   ok(size > 7_900 && size < 9_000, `${size}`)
   equal(eventsOf(stage, 'session-ended').length, 1)
   is(stage.submit.release({ session: 'a', id: '99' }).released, false)
@@ -188,6 +192,7 @@ test('a replica that joins while a session is being cleared reaches the same sta
   }
   assertInvariants(stage.state, 'at the end', stage.nowMs)
 
+  // The id is free again.
   stage.submit.openSession({ ...open, id: 'a', client: 'a' })
 })
 

@@ -37,6 +37,8 @@ test('each operation requires its role', async ({ nodes: { submit, query } }) =>
     [query, 'isPaused'],
   ] as const) {
     is((await call(name, input, asUser('ann'))).status, 403, name)
+
+    // 404 and 410 also show that access was granted: there is no lock or session `x`.
     is([200, 404, 410].includes((await call(name, input, asUser('olga'))).status), true, name)
   }
 })

@@ -5,6 +5,8 @@ import { Renewals } from './renewals.ts'
 
 test('renewals are batched into one command, and each gets its own result', async () => {
   const commands: (readonly string[])[] = []
+
+  // The stub returns a session's name as its expiry time, which shows who got which result.
   const renewals = new Renewals(50, async (sessions) => {
     commands.push(sessions)
     return sessions.map((session) =>

@@ -39,6 +39,8 @@ test('the OpenAPI document describes the parameters and responses of every route
       Object.keys(responses).some((status) => /^20\d$/.test(status)),
       name,
     )
+
+    // An empty `security` list marks a route that needs no token.
     is(security?.length === 0, /healthz|readyz|metrics|openapi|websocket|tls\/ca/.test(path), name)
   }
 })

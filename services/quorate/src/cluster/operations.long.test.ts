@@ -87,6 +87,8 @@ test('a token gives the key to one host, until it expires, and the key never ent
   await using node = await open()
 
   const { token, fetch, join } = await node.invite()
+
+  // The same host may fetch the key again, but no other host may.
   for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
   for (const response of [await fetch('c'), await join('c', '10.0.0.3')]) {
     is(response.error.code, 'token-used')
@@ -98,6 +100,8 @@ test('a token gives the key to one host, until it expires, and the key never ent
   }
 
   const { sealed } = await fetch('b')
+
+  // Neither another token nor the proof that the node sees can unseal the files.
   throws(() => unseal(expired.token, sealed))
   throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
 
@@ -167,6 +171,8 @@ test('an operator lists the valid tokens, and a revoked one never works again', 
   }
 
   equal((await tokenCommand('ls', '--json')).out, ['[]'])
+
+  // An unknown id exits with 3 (not found), and a malformed one with 2 (usage).
   equal(
     [(await tokenCommand('revoke', '0'.repeat(12))).code, (await tokenCommand('revoke', '../x')).code],
     [3, 2],
@@ -197,6 +203,7 @@ test('hosts join one at a time, once all nodes list them, and never reuse a node
     equal(await invitation.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
   }
 
+  // Two addresses that are taken, one of another IP version, and one link too many.
   for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']]) {
     is((await c.join('c', ...addresses)).error.code, 'conflict')
   }

@@ -28,6 +28,7 @@ test('the link check fails if the second link is down, even though the first one
   const line = (node: number, link: number, connected: number): string =>
     `stats.knet.node${node}.link${link}.connected (u8) = ${connected}\nstats.knet.node${node}.link${link}.enabled (u8) = 1\n`
 
+  // As seen from node 1, node 2 is connected on link 0 but not on link 1.
   const { result, message } = checkLinkStats(`${line(1, 0, 1)}${line(2, 0, 1)}${line(2, 1, 0)}`, 1)
 
   equal([result, message], ['failed', 'Not connected: link 1 to node 2'])
@@ -46,6 +47,8 @@ test('a token that rotates more than once after a message is a warning, and neve
 })
 
 test("the clock check compares against a node's clock, taking the group's view of that clock into account", () => {
+  // Node 1 reports the time 100,000 between two readings of this host's clock. The group considers the clock
+  // of `wrongNode` to be wrong.
   const check = (requestedMs: number, respondedMs: number, wrongNode: number, quorum = true): string => {
     const problems = [{ code: 'wrong-clock', message: '', hint: '', node: wrongNode, isCritical: false }]
     return checkGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, requestedMs, respondedMs).result

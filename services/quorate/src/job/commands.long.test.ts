@@ -7,6 +7,10 @@ import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, openTerminal, start, token } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+const conflictExitCode = 4
+
 const test = suite<{ nodes: Nodes }>('quorate job')
 
 test.before(async (context) => {
@@ -37,19 +41,19 @@ test('a command is scheduled in one line, and the output says when it will run',
   equal(spec, { cron: '0 2 * * *', command: `echo 'it'\\''s' '$HOME'`, retries: 3 })
 
   const again = await finish('job', 'add', 'backup', '--', 'true')
-  equal([again.code, again.problems.length], [4, 1])
+  equal([again.code, again.problems.length], [conflictExitCode, 1])
   match(again.problems[0] ?? '', /--replace/)
 
   await jobCommand('add', 'backup', '--replace', '--', 'exit 3 | cat')
   equal((await jobCommandJson('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
 
   is(await jobCommand('delete', 'backup'), 'backup: deleted')
-  is((await finish('job', 'delete', 'backup')).code, 3)
+  is((await finish('job', 'delete', 'backup')).code, notFoundExitCode)
 })
 
 test('a schedule in another cron dialect is rejected with a suggestion', async () => {
   const { code, problems } = await finish('job', 'add', 'aws', '--cron', '0 2 * * ? *', '--', 'true')
-  is(code, 2)
+  is(code, usageExitCode)
   match(problems.join('\n'), /AWS.*'0 2 \* \* \*'/)
 })
 
@@ -65,11 +69,11 @@ test('a command after -- is not mistaken for the job name', async () => {
     'db.sql',
   )
 
-  equal([code, problems[0]], [2, 'Write the name of the job before --'])
-  is((await finish('job', 'show', 'pg_dump')).code, 3)
+  equal([code, problems[0]], [usageExitCode, 'Write the name of the job before --'])
+  is((await finish('job', 'show', 'pg_dump')).code, notFoundExitCode)
 
   const withDashes = await finish('job', 'add', '--', 'git', 'log', '--', 'file')
-  equal([withDashes.code, withDashes.problems[0]], [2, 'Write the name of the job before --'])
+  equal([withDashes.code, withDashes.problems[0]], [usageExitCode, 'Write the name of the job before --'])
 })
 
 test('a name that starts with a dash can be given between two -- separators', async () => {
@@ -94,6 +98,8 @@ test('run --wait prints the output, and returns the exit code of the run', async
   equal([status, exitCode], ['failed', 7])
   is(await jobCommand('logs', 'fails', `${id}`), 'one\ntwo')
   match(await jobCommand('history', '--text', 'two'), /RUN .*EXIT.*\n.* fails .* failed .* 7 /)
+
+  // Without a match, the table has only its header line.
   is(
     await jobCommand('history', '--text', 'three'),
     (await jobCommand('history', '--text', 'three')).split('\n')[0],
@@ -150,7 +156,7 @@ test('the output of a job cannot control a terminal', async () => {
 test('an unknown job is an error for all commands', async () => {
   for (const name of ['show', 'run', 'stop', 'history', 'logs', 'pause']) {
     const { code, problems } = await finish('job', name, 'missing')
-    equal([name, code, problems], [name, 3, ["There is no job 'missing'"]])
+    equal([name, code, problems], [name, notFoundExitCode, ["There is no job 'missing'"]])
   }
 })
 
@@ -197,7 +203,7 @@ for (const [args, message] of [
 ] as const) {
   test(`invalid arguments exit with code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, problems } = await finish('job', ...args)
-    is(code, 2)
+    is(code, usageExitCode)
     match(problems.join('\n'), message)
   })
 }

@@ -112,6 +112,7 @@ test("a user's crontab is recognized by its path", () => {
 })
 
 test('the day and the weekday must both match if either starts with *', () => {
+  // In our dialect, a `+` before the weekday requires both fields to match.
   const schedules = {
     '0 0 1-7 * */7': '0 0 1-7 * +*/7',
     '0 0 */2 * 1': '0 0 */2 * +1',
@@ -148,6 +149,7 @@ test('the shell and the standard input of a command are kept', () => {
   const run = (crontab: string): string =>
     execFileSync('sh', ['-c', translateEntry(crontab).command as string], { encoding: 'utf8' })
 
+  // In a crontab, the first unescaped % starts the standard input, and each further one is a newline.
   is(run(`* * * * * echo "it's 10\\%"`), "it's 10%\n")
   is(run("* * * * * cat # quietly%it's%two lines"), "it's\ntwo lines\n")
   is(run('* * * * * cat%Joe,%%50\\% off%'), 'Joe,\n\n50% off\n')

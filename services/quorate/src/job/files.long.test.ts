@@ -11,6 +11,9 @@ import { finish, type Nodes, openTerminal, start } from '../program.test-support
 import { openJobNodes } from './nodes.test-support.ts'
 import { parseJobFile } from './yaml.ts'
 
+const usageExitCode = 2
+const conflictExitCode = 4
+
 const test = suite<{ nodes: Nodes }>('job files')
 
 test.before(async (context) => {
@@ -58,6 +61,8 @@ test('a file without jobs deletes nothing', async () => {
   for (const file of ['', '# Generated\n', '{}']) is((await apply(file, '--prune', '--yes')).code, 1)
   is((await apply('', '--yes')).code, 1)
   is((await apply('{}', '--yes')).code, 0)
+
+  // The job from the previous test still exists.
   is((await finish('job', 'delete', 'backup')).code, 0)
 })
 
@@ -74,6 +79,7 @@ test('apply shows the next three times of each job before it changes anything', 
   is(await previewTimes("at: '2001-01-01T00:00:00Z'"), 'none')
   is(await previewTimes('after: b'), undefined)
 
+  // An unchanged interval keeps the times of the existing job.
   const [, added] =
     /Next times: (.*)/.exec((await finish('job', 'add', 'a', '--every', '1d', '--', 'y')).out.join()) ?? []
   is(await previewTimes('every: 1d'), added)
@@ -84,7 +90,7 @@ test('apply changes nothing without confirmation', async () => {
   const unconfirmed = await apply(first)
   equal(
     [unconfirmed.code, unconfirmed.problems.split('\n')[0]],
-    [2, 'Add --yes to make these changes without confirmation.'],
+    [usageExitCode, 'Add --yes to make these changes without confirmation.'],
   )
 })
 
@@ -125,7 +131,7 @@ test('a crontab whose lines seem to name users is translated only with --system 
 
   const rejected = await translate()
 
-  equal([rejected.code, rejected.text], [2, ''])
+  equal([rejected.code, rejected.text], [usageExitCode, ''])
   match(rejected.problems, /add --system/)
   match((await translate('--system')).text, /command: pg_dump\n {2}user: root$/)
   match((await translate('--user', 'ann')).text, /command: root pg_dump\n {2}user: ann$/)
@@ -154,7 +160,7 @@ test('apply starts no further changes after one fails, and the error says what t
     },
   })
 
-  is(await running.code, 4)
+  is(await running.code, conflictExitCode)
   match(
     running.problems.join('\n'),
     /^Only \d{1,2} of 200 changes were confirmed\nSomebody else has just changed 'job0'/,

@@ -7,6 +7,8 @@ test('the duration of a run is rounded down', () => {
   const formatDuration = (endedMs: number): string | undefined => {
     const times = { dueMs: 0, startedMs: 0, endedMs, nextAttemptMs: null, untilMs: null }
     const run = { id: 1, job: 'a', status: 'succeeded', attempt: 1, message: '', ...times }
+
+    // The duration is the fifth column of the row below the header.
     return formatRunTable([run as RunInfo])
       .split('\n')[1]
       ?.split(/ {2,}/)[4]

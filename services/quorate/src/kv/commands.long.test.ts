@@ -6,6 +6,11 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, openNodes, start, urlsOf } from '../program.test-support.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+const conflictExitCode = 4
+const sigintExitCode = 128 + 2
+
 const test = suite<{ nodes: Nodes }>('quorate kv')
 
 test.before(async (context) => {
@@ -44,7 +49,7 @@ test('a key can be put, read, listed and deleted', async () => {
 test('exit codes distinguish a missing key from a revision mismatch', async () => {
   for (const command of ['get', 'delete']) {
     equal(await finish('kv', command, 'no/key'), {
-      code: 3,
+      code: notFoundExitCode,
       out: [],
       problems: ["There is no key 'no/key'"],
     })
@@ -52,10 +57,10 @@ test('exit codes distinguish a missing key from a revision mismatch', async () =
 
   const { revision } = JSON.parse((await kvCommand('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
   const late = await finish('kv', 'put', 'cas', 'b', '--if-absent')
-  equal([late.code, late.problems], [4, [`The key has revision ${revision}`]])
+  equal([late.code, late.problems], [conflictExitCode, [`The key has revision ${revision}`]])
 
   await kvCommand('put', 'cas', 'b', '--if-revision', `${revision}`)
-  is((await finish('kv', 'delete', 'cas', '--if-revision', `${revision}`)).code, 4)
+  is((await finish('kv', 'delete', 'cas', '--if-revision', `${revision}`)).code, conflictExitCode)
   equal(await kvCommand('get', 'cas'), ['b'])
 })
 
@@ -68,7 +73,7 @@ test('a key that browsers would remove from URLs can be used', async () => {
 
 test('empty standard input is rejected, because the value may have been forgotten', async () => {
   is((await finish('kv', 'put', 'kept', 'a')).code, 0)
-  is((await finish('kv', 'put', 'kept')).code, 2)
+  is((await finish('kv', 'put', 'kept')).code, usageExitCode)
   equal((await finish('kv', 'get', 'kept')).out, ['a'])
   is((await finish('kv', 'put', 'kept', '')).code, 0)
 })
@@ -81,7 +86,7 @@ test('text from standard input is printed back unchanged', async () => {
   is(await readText('marked'), '\ufeffa')
 
   const typed = start(['kv', 'put', 'file'], { isStdinTerminal: true })
-  equal([await typed.code, typed.problems[0]], [2, 'VALUE is missing.'])
+  equal([await typed.code, typed.problems[0]], [usageExitCode, 'VALUE is missing.'])
 })
 
 const binary = Buffer.concat([Buffer.of(0xff), randomBytes(299_999)])
@@ -125,7 +130,7 @@ test('history shows each change, and rollback returns to any of them until they 
     ['rollback', 'old', '--to', first],
     ['history', 'never'],
   ]) {
-    is((await finish('kv', ...args)).code, 3)
+    is((await finish('kv', ...args)).code, notFoundExitCode)
   }
   equal(await kvCommand('get', 'old'), ['a'])
 })
@@ -171,7 +176,7 @@ test('importing a file with an invalid line changes nothing', async () => {
 
 test('a key with a TTL expires', async () => {
   await kvCommand('put', 'short', 'x', '--ttl', '0.05')
-  await waitUntil(async () => (await finish('kv', 'get', 'short')).code === 3)
+  await waitUntil(async () => (await finish('kv', 'get', 'short')).code === notFoundExitCode)
 })
 
 test('watch prints keys and their changes', async () => {
@@ -187,7 +192,7 @@ test('watch prints keys and their changes', async () => {
 
   equal(
     [await watch.code, watch.out],
-    [128 + 2, ['watched/a = 1', 'watched/a = two lines', 'watched/a deleted']],
+    [sigintExitCode, ['watched/a = 1', 'watched/a = two lines', 'watched/a deleted']],
   )
 })
 

@@ -9,6 +9,8 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { type Nodes, openNodes, start, timeouts, token } from '../program.test-support.ts'
 
+const sigintExitCode = 130
+
 const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')
 
 test.before(async (context) => {
@@ -31,6 +33,8 @@ test('the command sees whole transactions, and the files survive a node outage',
   const folder = temporaryFolder('follow')
   const files = join(folder, 'files')
   const log = join(folder, 'log')
+
+  // Each run logs the contents of all files as one line, or fails while the key `site/fail` exists.
   const exec = `test ! -e ${files}/fail && echo $(cat ${files}/*) >> ${log}`
   const follow = () => start(['kv', 'follow', 'site/', '--to', files, '--exec', exec, '--url', nodes.url(1)])
   const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
@@ -50,7 +54,7 @@ test('the command sees whole transactions, and the files survive a node outage',
   await nodes.restart(1)
   await waitUntil(() => runs().length === 2)
   first.interrupt()
-  is(await first.code, 130)
+  is(await first.code, sigintExitCode)
 
   await nodes.crash(1)
   await client.delete('site/b')
@@ -61,7 +65,9 @@ test('the command sees whole transactions, and the files survive a node outage',
   await nodes.restart(1)
   await waitUntil(() => runs().length === 3)
   second.interrupt()
-  equal([await second.code, runs()], [130, ['11', '22', '2']])
+
+  // A line such as '21' would mean that the command saw half of a transaction.
+  equal([await second.code, runs()], [sigintExitCode, ['11', '22', '2']])
 })
 
 test('a command that fails or hangs is reported, and is retried without waiting for another change', async ({
@@ -80,7 +86,7 @@ test('a command that fails or hangs is reported, and is retried without waiting 
   await waitUntil(() => existsSync(join(folder, 'done')))
   running.interrupt()
 
-  is(await running.code, 130)
+  is(await running.code, sigintExitCode)
   match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
 })
 

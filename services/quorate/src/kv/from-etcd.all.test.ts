@@ -16,6 +16,9 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { finish, openNodes, start } from '../program.test-support.ts'
 import { putKey } from './keys.test-support.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+
 const tests = suite('import from etcd')
 const missing = findMissing('etcd', 'etcdctl', 'etcdutl')
 if (missing !== null) console.log(`"import from etcd" is skipped. ${missing}`)
@@ -68,6 +71,8 @@ test('keys and leases migrate from etcd and back with their revisions, also with
       ID,
       (await post('lease/timetolive', { ID }, url))['grantedTTL'],
     ])
+
+    // A range from NUL to NUL (`AA==` in base64) is etcd's notation for all keys.
     const { kvs } = await post('kv/range', { key: 'AA==', range_end: 'AA==' }, url)
     return { kvs, ttls: Object.fromEntries(await Promise.all(ttls)) }
   }
@@ -89,6 +94,7 @@ test('keys and leases migrate from etcd and back with their revisions, also with
   ]
   for (const request of [...edgeCases, put('odd/long', 'x'.repeat(1_400_000))]) await post('kv/put', request)
 
+  // Mistaken imports and dry runs must leave the store unchanged.
   const from = ['kv', 'import', '--from-etcd', etcd.url]
   match((await finish(...from)).problems.join(), /--lease-owner/)
 
@@ -113,7 +119,8 @@ test('keys and leases migrate from etcd and back with their revisions, also with
   // The quota has room for the keys, but not for those of an earlier attempt as well.
   await nodes.node(1).replica.part('store').submit.$settings({ bytesMax: 5_000_000 })
 
-  // Each change comes after the first batch, and before the last.
+  // An import fails if etcd changes meanwhile. Each change comes after the first batch of a step, and before
+  // its last.
   for (const [step, path, change, expected] of [
     ['Checked', 'kv/put', put('many/0', 'early'), /'many\/0' was put.*The store is unchanged/],
     ['Imported', 'kv/put', put('many/0', 'late'), /'many\/0' was put.*out of date/],
@@ -129,9 +136,10 @@ test('keys and leases migrate from etcd and back with their revisions, also with
     match(running.problems.join(), expected, running.problems.join())
 
     await late
-    is((await finish('kv', 'get', 'own')).code, step === 'Checked' ? 0 : 3)
+    is((await finish('kv', 'get', 'own')).code, step === 'Checked' ? 0 : notFoundExitCode)
   }
 
+  // An undisturbed import copies everything: 3,199 keys under `many/`, four under `odd/`, and `zz`.
   const { header } = await post('kv/put', put('zz', 'last'))
   const [line = ''] = (await finish(...from, '--replace', '--json')).out
   const { revision, ...counts } = JSON.parse(line)
@@ -166,6 +174,7 @@ test('keys and leases migrate from etcd and back with their revisions, also with
     await post('maintenance/defragment', {}, restored.url)
   }
 
+  // With authentication enabled, the import needs a password or a client certificate.
   for (const args of ['user add root:word', 'role add root', 'user grant-role root root', 'auth enable']) {
     await run(peers.etcdctl, [
       `--endpoints=${etcd.url}`,
@@ -189,7 +198,7 @@ test('keys and leases migrate from etcd and back with their revisions, also with
   const secure = ['kv', 'import', '--from-etcd', etcd.secureUrl, ...selection, '--etcd-ca', server.cert]
   const withCertificate = (key: string) => finish(...secure, '--etcd-cert', root.cert, '--etcd-key', key)
   is((await withCertificate(root.key)).code, 0)
-  is((await withCertificate(server.key)).code, 2)
+  is((await withCertificate(server.key)).code, usageExitCode)
   match((await finish(...secure)).problems.join(), /does not respond/)
 })
 

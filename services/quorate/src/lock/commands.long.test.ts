@@ -11,6 +11,16 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, openNodes, start, timeouts, urlsOf } from '../program.test-support.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+const lockLostExitCode = 123
+const timeoutExitCode = 124
+const rejectedExitCode = 125
+const notRunnableExitCode = 126
+const commandNotFoundExitCode = 127
+const sigintExitCode = 128 + 2
+const sigkillExitCode = 128 + 9
+
 interface Context {
   nodes: Nodes
   urls: readonly string[]
@@ -55,7 +65,7 @@ test("run holds the lock while the command runs, and returns the command's exit 
   const [name, token] = readFileSync(file, 'utf8').trim().split(' ')
   equal([name, Number(token) > 0], ['a/b', true])
   is((await context.client.get('a/b')).holders.length, 0)
-  is((await finish('lock', 'run', 'a/b', '--', 'sh', '-c', 'kill -9 $$')).code, 128 + 9)
+  is((await finish('lock', 'run', 'a/b', '--', 'sh', '-c', 'kill -9 $$')).code, sigkillExitCode)
 })
 
 test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
@@ -75,22 +85,22 @@ test('run reports why it could not run the command', async (context) => {
   await using _ = await context.session.acquire('taken')
 
   const late = await finish('lock', 'run', 'taken', '--timeout', '0.02', '--', 'true')
-  equal([late.code, late.problems.length], [124, 1])
+  equal([late.code, late.problems.length], [timeoutExitCode, 1])
   match(late.problems[0] ?? '', /: held by .* on .* \(pid \d+\)/)
 
   // A bare name would give 126 if a folder in PATH is unreadable, as with flock(1).
   const absent = await finish('lock', 'run', 'x', '--', './nosuch')
-  equal([absent.code, absent.problems], [127, ['quorate: Command not found: ./nosuch']])
+  equal([absent.code, absent.problems], [commandNotFoundExitCode, ['quorate: Command not found: ./nosuch']])
 
-  const folder = await finish('lock', 'run', 'x', '--', '/')
-  equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
+  const directory = await finish('lock', 'run', 'x', '--', '/')
+  equal([directory.code, directory.problems], [notRunnableExitCode, ['quorate: Cannot execute /: EACCES']])
 
   const waiting = start(['lock', 'run', 'taken', ...longTtl, '--', 'true'])
   await waitUntil(async () => (await context.client.get('taken')).waiting > 0)
   const connecting = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
   for (const running of [waiting, connecting]) {
     running.interrupt()
-    is(await running.code, 128 + 2)
+    is(await running.code, sigintExitCode)
   }
 
   is((await context.client.get('taken')).waiting, 0)
@@ -110,7 +120,7 @@ test("other clients see the holder's host and command name, but not its argument
   is(line.endsWith(`: ${description}`), true, line)
 
   await finish('lock', 'release', 'seen', '--force')
-  is(await holder.code, 123)
+  is(await holder.code, lockLostExitCode)
 })
 
 test('run keeps waiting while no node responds', async (context) => {
@@ -126,7 +136,7 @@ test('run keeps waiting while no node responds', async (context) => {
 
   relay.hang()
   interrupted.interrupt()
-  equal([await interrupted.code, interrupted.problems], [128 + 2, []])
+  equal([await interrupted.code, interrupted.problems], [sigintExitCode, []])
 
   const problems = (): string[] => running.problems.filter((line) => !line.startsWith('quorate: Waiting for'))
   await waitUntil(() => problems().length > 0)
@@ -183,7 +193,7 @@ for (const isStdinTerminal of [false, true]) {
     await waitUntil(() => readOrEmpty(file) !== '')
 
     equal((await finish('lock', 'release', 'lost', '--force')).out, ['lost: taken from 1 holder'])
-    is(await running.code, 123)
+    is(await running.code, lockLostExitCode)
     match(running.problems[0] ?? '', /^quorate: The lock 'lost' is lost, .* operator/)
 
     // A process that has exited remains a zombie until its parent reaps it.
@@ -209,7 +219,7 @@ for (const isStdinTerminal of [false, true]) {
 
     try {
       await finish('lock', 'release', 'foreign', '--force')
-      is(await running.code, 123)
+      is(await running.code, lockLostExitCode)
       match(running.problems.at(-1) ?? '', / another user\. To kill it: sudo kill -KILL -- -?\d+$/)
     } finally {
       process.kill = kill
@@ -226,9 +236,9 @@ test('run can share a lock and take permits of a semaphore', async (context) => 
 
   for (const [options, code] of [
     [['s', '--shared'], 0],
-    [['s'], 124],
+    [['s'], timeoutExitCode],
     [['p', '--permits', '1', '--of', '2'], 0],
-    [['p', '--permits', '2', '--of', '2'], 124],
+    [['p', '--permits', '2', '--of', '2'], timeoutExitCode],
   ] as const) {
     is(
       (await finish('lock', 'run', ...options, '--timeout', '0', '--', 'true')).code,
@@ -253,7 +263,7 @@ test('ls, show and watch print who holds what', async (context) => {
   await lock.release()
   await waitUntil(() => watch.out.length === 2)
   watch.interrupt()
-  equal([await watch.code, watch.out], [128 + 2, [line, 'listed: free']])
+  equal([await watch.code, watch.out], [sigintExitCode, [line, 'listed: free']])
 })
 
 test('show prints how many permits each holder has', async (context) => {
@@ -293,11 +303,11 @@ test('`lock elect` leads until it is interrupted, and observers see the change',
   const leader = start(['lock', 'elect', 'chief', 'host3'])
   await waitUntil(() => observer.out.length === 2)
   leader.interrupt()
-  is(await leader.code, 128 + 2)
+  is(await leader.code, sigintExitCode)
 
   await waitUntil(() => observer.out.length === 3)
   observer.interrupt()
-  is(await observer.code, 128 + 2)
+  is(await observer.code, sigintExitCode)
   match(observer.out.join('\n'), /^no leader\nleader: \S+ \(token \d+\): host3\nno leader$/)
 })
 
@@ -335,16 +345,16 @@ test('a name that starts with - can be given after --', async (context) => {
   await using _ = await context.session.acquire('-x')
   match((await finish('lock', 'show', '--', '-x')).out[0] ?? '', /^-x: held by/)
   equal((await finish('lock', 'release', '--force', '--', '-x')).out, ['-x: taken from 1 holder'])
-  is((await finish('lock', 'release', '-x', '--force')).code, 2)
+  is((await finish('lock', 'release', '-x', '--force')).code, usageExitCode)
 })
 
 test('run and release print one line that says why they failed', async () => {
   const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--grace', '400', '--', 'true')
-  equal([long.code, long.problems.length], [125, 1])
+  equal([long.code, long.problems.length], [rejectedExitCode, 1])
   match(long.problems[0] ?? '', /ttlMs must be from 2000 to 300000 \(got 1200000\)/)
 
   equal(await finish('lock', 'release', 'nobody', '--force'), {
-    code: 3,
+    code: notFoundExitCode,
     out: [],
     problems: ["Nobody holds 'nobody'"],
   })
@@ -365,7 +375,7 @@ for (const args of [
 ]) {
   test(`invalid arguments exit with code 2 and an explanation: ${args.join(' ')}`, async () => {
     const { code, out, problems } = await finish('lock', ...args)
-    equal([code, out], [2, []])
+    equal([code, out], [usageExitCode, []])
     match(problems.join('\n'), /^(Usage: quorate lock|.+\n(.+\n)*See quorate lock( \w+)? --help\.$)/)
   })
 }

@@ -15,6 +15,10 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type Nodes, openNodes, timeouts, urlsOf } from '../program.test-support.ts'
 
+const lockLostExitCode = 123
+const sigintExitCode = 130
+const sigtermExitCode = 128 + 15
+
 interface Context {
   nodes: Nodes
   client: LockClient
@@ -69,7 +73,7 @@ test('losing a lock also kills the command of a nested `quorate lock run`, even 
 
   await context.client.forceRelease('mute')
 
-  equal(await exited, [123, null])
+  equal(await exited, [lockLostExitCode, null])
   await waitUntil(() => hasExited(pid))
 })
 
@@ -84,7 +88,7 @@ test('if quorate is paused, its command is killed before another client gets the
   ok(hasExited(pid))
 
   running.kill('SIGCONT')
-  equal(await exited, [123, null])
+  equal(await exited, [lockLostExitCode, null])
 })
 
 test('if a signal kills a shell, its children can clean up before another client gets the lock', async (context) => {
@@ -100,7 +104,7 @@ test('if a signal kills a shell, its children can clean up before another client
   await using _ = await session.acquire('cleaned')
 
   ok(hasExited(pid))
-  equal([await remainingOutput, await exited], ['cleaned\n', [128 + 15, null]])
+  equal([await remainingOutput, await exited], ['cleaned\n', [sigtermExitCode, null]])
 })
 
 test("Ctrl-C after another signal does not kill a shell's children while they clean up", async () => {
@@ -117,7 +121,7 @@ test("Ctrl-C after another signal does not kill a shell's children while they cl
   await sleep(600)
   running.kill('SIGINT')
 
-  equal([await remainingOutput, await exited], ['cleaned\n', [128 + 15, null]])
+  equal([await remainingOutput, await exited], ['cleaned\n', [sigtermExitCode, null]])
 })
 
 test('killing quorate kills its command', async () => {
@@ -275,8 +279,9 @@ test('if its only node hangs, quorate exits soon after a signal, and immediately
   const first = await Promise.race(exits.map(async (exit, index) => [index, await exit]))
   clearInterval(repeat)
 
-  equal(first, [2, [130, null]])
-  for (const exit of exits) equal(await exit, [130, null])
+  // `impatient`, at index 2, exits first.
+  equal(first, [2, [sigintExitCode, null]])
+  for (const exit of exits) equal(await exit, [sigintExitCode, null])
   // Without a signal, the client tries for more than 10 s to close its session.
   ok(performance.now() - signalledMs < 10_000)
 
@@ -310,6 +315,7 @@ test('nesting `lock run` on the same lock fails, even with another lock in betwe
     /runs inside another one that holds the lock 'outer'/,
   )
 
+  // Nesting is allowed if both commands only share the lock.
   const sharing = start(
     ['pipe', 'pipe'],
     'run',

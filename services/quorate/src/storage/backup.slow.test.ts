@@ -14,6 +14,8 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, openNodes, start, token } from '../program.test-support.ts'
 
+const sigintExitCode = 130
+
 const test = suite('quorate backup')
 const nodes = await openNodes()
 const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
@@ -88,7 +90,7 @@ test('a download shows progress and writes to a temporary file, which Ctrl-C rem
   match(readdirSync(emptyFolder).join(), /^\.file\.[\w-]+\.unfinished$/)
 
   interrupt()
-  equal([await code, problems, shown.at(-1), readdirSync(emptyFolder)], [130, [], '', []])
+  equal([await code, problems, shown.at(-1), readdirSync(emptyFolder)], [sigintExitCode, [], '', []])
 })
 
 test('`-` streams a backup, and fails if it is incomplete', async () => {

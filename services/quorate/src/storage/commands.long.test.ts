@@ -115,6 +115,8 @@ test('replay prints the state at an index, including bytes, maps and tables', as
   match(text, /words: \[ 'a0', 'a1', 'a2', 'a3', 'a4', 'a5' \]/)
   match(text, /marks: Map\(6\) \{ 'a0' => 1/)
   match(text, /rows: Map\(6\) \{\s+'a0' => \{ word: 'a0' \}/)
+
+  // 6135 is the last word, 'a5', in hex.
   match(text, /last: bytes\(2\) 6135/)
 
   const { state, index } = JSON.parse(await succeeds('replay', full, '--machine', machine, '--json'))

@@ -82,6 +82,8 @@ test('after the flood, each operator action still logs its start and its outcome
   ] as const) {
     await client.ask(`${name}/${method}`, body)
     is(await post(group.url(1) + findPaths(name, method)[0], 'operator', body), status)
+
+    // The first pair of lines is from gRPC, and the second from the gateway.
     equal([method, log.takeOutcomes()], [method, ['start', status, 'start', status]])
   }
 })
@@ -94,6 +96,7 @@ test("the audit names the operator's socket as the origin", async ({ group }) =>
   const [response] = await once(sent.end('{"revision":1}'), 'response')
   await once(response.resume(), 'end')
 
+  // One line is for the start of the action, and one for its outcome.
   equal(
     log.lines.flatMap(({ audit }) => audit?.from ?? []),
     ['socket', 'socket'],

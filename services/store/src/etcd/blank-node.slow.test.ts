@@ -71,6 +71,8 @@ test('stale reads start once the node has caught up, and survive its restart', a
   await using group = await openWithBlankNode()
   const { replica, service } = group.node(3)
   const read = async () => service.readMaybeStale(true, ({ revision }) => revision)
+
+  // Tries a stale read at each step of the catch-up. It must either fail (`null`) or see all writes.
   const reads: Promise<number | null>[] = []
   replica.subscribe(
     ({ revision }) => revision,

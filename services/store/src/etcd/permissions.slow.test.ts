@@ -11,32 +11,43 @@ import { readEtcdProtocol } from './protocol.ts'
 const test = suite<Context>("permissions in etcd's interfaces")
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
+
+// This key and lease 7 belong to `root`. The restricted operator `ann` may use only keys under `ann/`.
 const key = base64('secret/7')
-const own = base64('ann/a')
+const ownKey = base64('ann/a')
 const leader = { name: base64('secret'), key, rev: 2, lease: 7 }
-const beyond = { key: base64('ann/'), range_end: base64('z') }
+const beyondOwnPrefix = { key: base64('ann/'), range_end: base64('z') }
 
 /** For each method, requests that concern foreign keys or leases, and what a restricted operator must get. */
 const cases: Readonly<Record<string, readonly [requests: object[], expected: RegExp]>> = {
   'KV/Range': [
-    [{ key }, beyond, { ...beyond, count_only: true }, { key: base64('ann/'), range_end: 'AA==' }],
+    [
+      { key },
+      beyondOwnPrefix,
+      { ...beyondOwnPrefix, count_only: true },
+      { key: base64('ann/'), range_end: 'AA==' },
+    ],
     /denied/,
   ],
-  'KV/Put': [[{ key }, { key: own, lease: 7 }], /denied|lease not found/],
-  'KV/DeleteRange': [[{ key }, beyond], /denied/],
+  'KV/Put': [[{ key }, { key: ownKey, lease: 7 }], /denied|lease not found/],
+  'KV/DeleteRange': [[{ key }, beyondOwnPrefix], /denied/],
   'KV/Txn': [
     [
       { compare: [{ key }] },
-      { compare: [beyond] },
+      { compare: [beyondOwnPrefix] },
       { failure: [{ request_txn: { failure: [{ request_range: { key } }] } }] },
-      { success: [{ request_put: { key: own } }, { request_delete_range: { key } }] },
+      { success: [{ request_put: { key: ownKey } }, { request_delete_range: { key } }] },
     ],
     /denied/,
   ],
   'KV/Compact': [[{ revision: 2 }], /denied/],
-  'Watch/Watch': [[{ create_request: { key, start_revision: 1 } }, { create_request: beyond }], /denied/],
+  'Watch/Watch': [
+    [{ create_request: { key, start_revision: 1 } }, { create_request: beyondOwnPrefix }],
+    /denied/,
+  ],
   'Lease/LeaseGrant': [[{ ID: 7, TTL: 60 }], /already exists/],
   'Lease/LeaseRevoke': [[{ ID: 7 }], /lease not found/],
+  // The next three must act as if lease 7 did not exist: no TTL of 600, etcd's -1 for "missing", and no id.
   'Lease/LeaseKeepAlive': [[{ ID: 7 }], /^(?!.*"TTL":"?6)/],
   'Lease/LeaseTimeToLive': [[{ ID: 7, keys: true }], /"TTL":"?-1/],
   'Lease/LeaseLeases': [[{}], /^(?!.*"ID")/],
@@ -48,7 +59,7 @@ const cases: Readonly<Record<string, readonly [requests: object[], expected: Reg
   'Maintenance/HashKV': [[{}], /denied/],
   'Maintenance/Snapshot': [[{}], /denied/],
   'Auth/Authenticate': [[{ name: 'root', password: 'ann' }], /authentication failed/],
-  'Lock/Lock': [[leader, { name: own, lease: 7 }], /denied|lease not found/],
+  'Lock/Lock': [[leader, { name: ownKey, lease: 7 }], /denied|lease not found/],
   'Lock/Unlock': [[{ key }], /denied/],
   'Election/Campaign': [[leader], /denied/],
   'Election/Proclaim': [[{ leader }], /denied/],
@@ -114,6 +125,8 @@ test("other clients' keys and leases stay hidden and unchanged, and access requi
     for (const request of requests) {
       for (const response of await askBoth(group.url(1), 'ann', method, request)) {
         match(response, expected, `${method}: ${response}`)
+
+        // No response may leak the key or its value. Bytes from gRPC would appear as "Buffer" in JSON.
         not.match(response, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
       }
 
@@ -149,7 +162,7 @@ test('a reader cannot change anything', async ({ group }) => {
 test('revoking a token closes its watch', async ({ group }) => {
   using client = new GrpcClient(group.url(2), { token: 'ann' })
 
-  const watch = client.open('Watch/Watch').send({ create_request: { key: own } })
+  const watch = client.open('Watch/Watch').send({ create_request: { key: ownKey } })
   is((await watch.next()).created, true)
 
   await group.node(1).service.identities.revoke('ann')

@@ -44,7 +44,10 @@ class Stage extends MachineStage<typeof store> {
     return this.submit.transact({ ...singleStep(operation), caller })
   }
 
-  /** Imports keys that were created at revision 2, and last put at `modRevision`. */
+  /**
+   * Imports keys from a source at revision 309. They were created at revision 2, and last put at
+   * `modRevision`.
+   */
   import(keys: readonly string[], modRevision: number, lease: bigint | null = null, owner = 'ann'): number {
     const put = { value: Buffer.from('x'), createRevision: 2, modRevision, version: 4, lease }
     return this.submit.import({
@@ -208,6 +211,7 @@ test('if very many leases expire at the same moment, several log entries remove 
   const stage = new Stage()
   for (let key = 0; key < 600; key++) stage.put(`${key}`, { ttlMs: 1_000 })
 
+  // One entry fires at most 500 timers.
   stage.tick()
   is(stage.keys.length, 100)
 
@@ -225,6 +229,7 @@ test('expired leases with many keys are spread over several log entries', () => 
     }
   }
 
+  // An entry stops once it has deleted 1,000 keys, but never splits a lease, so the first removes two leases.
   stage.tick()
   is(stage.keys.length, 600)
 
@@ -291,6 +296,7 @@ test('a request or a lease with too many keys is rejected and changes nothing', 
   const attach = (key: string) =>
     tryCommand(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
 
+  // `c` would be the lease's third key, while `a` is already attached.
   equal([attach('b'), attach('c'), attach('a')], ['done', 'too-large', 'done'])
 
   stage.put('c')
@@ -316,6 +322,7 @@ test('old revisions are compacted by age, but a key keeps the value that it had 
     stage.advance(30_000)
   }
 
+  // The puts were at 0, 30, 60 and 90 s. Now, at 120 s, the cutoff is at 20 s, when version 1 was current.
   equal(versions(), [4, 3, 2, 1])
 
   stage.advance(20_000)
@@ -349,13 +356,15 @@ test('a compaction of many changes is spread over several log entries', () => {
 
   stage.submit.compact({ revision: 2 })
   stage.tick()
+
+  // One entry sweeps 1,000 changes, and drops the 999 that they replaced.
   is(stage.state.changes.size, 501)
 
   stage.tick()
   is(stage.state.changes.size, 1)
 })
 
-test('only bytes are stored, even if a command bypasses the interfaces', () => {
+test('an invalid value, key or TTL is rejected, even if a command bypasses the interfaces', () => {
   const stage = new Stage()
 
   is(
@@ -385,6 +394,8 @@ test('an import keeps revisions, versions and leases, and compacts everything be
 
   const [{ createRevision, modRevision, version, lease } = {}, ...older] = readHistory(stage.state, 'b')
   equal([createRevision, modRevision, version, lease, older], [2, 300, 4, -7n, []])
+
+  // A further part advances by two, so that the revision at which a watch would resume is compacted too.
   is(stage.import(['c'], 300), revision + 2)
   is(stage.submit.keepAlive({ id: -7n, caller: ann }).ttlMs, 10_000)
 
@@ -447,11 +458,14 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
 test('the revision after a restore exceeds any from earlier restores or forces, and has at most 14 digits', () => {
   const timeMs = Date.UTC(2026, 0) + 1_000
 
+  // The target of the jump grows by 25,000 per second. 9e13 stands for an import that has overtaken it.
   for (const revision of [1, 9e13]) {
     ok(
       revisionAfter([timeMs + 2_000], revision) - revisionAfter([timeMs, timeMs + 1_000], revision) >= 25_000,
     )
   }
+
+  // Lua's cjson preserves only 14 digits.
   ok(revisionAfter([Date.UTC(2096, 0)]) < 1e14)
 })
 

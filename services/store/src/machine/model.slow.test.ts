@@ -129,6 +129,7 @@ class RandomInputs {
   }
 
   below(count: number): number {
+    // A linear congruential generator, with the constants from Numerical Recipes.
     this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) >>> 0
     return Math.floor((this.#seed / 2 ** 32) * count)
   }

@@ -30,6 +30,7 @@ test('a folder lists its keys and counts its subfolders, page by page and within
   equal(await listNames({ prefix: 'app/' }), ['app/', 'app/a/ 2', 'app/b/ 1', 'app/c'])
   equal(await listNames({ text: 'A/' }), ['app/a/1', 'app/a/2'])
 
+  // A preview has at most 100 bytes, and does not split a character.
   const [item] = await list({ prefix: 'app/c' })
   equal(item?.type === 'key' && item.preview, { value: `x${'ä'.repeat(49)}` })
 

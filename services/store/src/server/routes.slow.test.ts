@@ -77,13 +77,14 @@ test('the keys with a prefix are listed in order', async ({ visitor }) => {
 test('a page is bounded by its limit and by its size', async ({ visitor }) => {
   for (let key = 0; key < 10; key++) await visitor.ask(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
 
-  const sizes = []
+  const pages = []
   for (const input of [{ limit: 3 }, {}, { prefix: '1', limit: 1 }]) {
     const { result } = (await visitor.ask(1, 'POST /queries/store/list', asJson(input))).body
-    sizes.push([result?.items.length, result?.cursor !== null])
+    pages.push([result?.items.length, result?.cursor !== null])
   }
 
-  equal(sizes, [
+  // Each row has the number of keys, and whether more follow. Eight of these values fit into a page of 1 MB.
+  equal(pages, [
     [3, true],
     [8, true],
     [1, false],

@@ -71,6 +71,9 @@ test('the current keys arrive in batches from a single revision, and a transacti
   const revisions = values.map((changes) =>
     changes.flatMap((change) => (change.type === 'put' ? change.revision : [])).join(''),
   )
+
+  // Each string is one batch, with the revision of each key as a digit. The current keys come in pairs,
+  // because a batch is closed at 64 KiB, while the second transaction has all ten keys in one batch.
   equal(revisions.filter(Boolean), [...Array(5).fill('22'), '3'.repeat(10)])
 })
 
@@ -92,6 +95,8 @@ test('a previous value comes from the preceding revision, however often a transa
   watches.close()
 
   ok(update?.type === 'events')
+
+  // Both deletions refer to the value from revision 2. The put creates the key, so it has no previous value.
   equal(
     update.events.map(({ before }) => before?.modRevision),
     [2, undefined, 2],
@@ -135,6 +140,7 @@ test('a watch can resume after any revision that is not compacted', async ({ gro
     return `${status} ${[...text.matchAll(/"value":"(.)"/g)].map(([, value]) => value)}`
   }
 
+  // The values have revisions 2 to 4. Resuming after 1 needs a compacted revision, and 5 is in the future.
   equal(await Promise.all([1, 2, 3, 4, 5].map(watchAfter)), ['410 ', '200 b,c', '200 c', '200 ', '400 '])
 })
 

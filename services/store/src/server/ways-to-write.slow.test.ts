@@ -184,6 +184,7 @@ test('each call that writes checks the role, waits in the window, and is audited
     }
   }
 
+  // The endpoints must have reached every command of the machine, or this test has missed a way to write.
   const { reducers } = storeService.machine.definition
   equal([...reached].sort(), Object.keys(reducers).sort())
 })

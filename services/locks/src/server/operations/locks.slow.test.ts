@@ -76,7 +76,7 @@ test('an exclusive lock has no sharers, even if its owner also acquires it in sh
   equal([holders.length, sharers], [3, 0])
 })
 
-test('names may be long, and contain any characters', async ({ nodes }) => {
+test('names may be long and contain any characters, but `__proto__` is rejected', async ({ nodes }) => {
   const session = await nodes.openSession()
 
   for (const lock of ['a/b/c', 'Größe ?&#%', '語'.repeat(512)]) {
@@ -99,6 +99,7 @@ test('locks are listed by prefix, in pages', async ({ nodes }) => {
     })
   }
 
+  // Returns the names on a page, followed by its cursor.
   const names = async (page: object): Promise<unknown[]> => {
     const { body } = await nodes.query('list', { prefix: 'list/', ...page })
     return [...body.items.map(({ lock }: { lock: string }) => lock), body.cursor]
@@ -112,6 +113,8 @@ test('locks are listed by prefix, in pages', async ({ nodes }) => {
 
 test('long values shorten the pages of a listing, but no lock is omitted', async ({ nodes }) => {
   const session = await nodes.openSession()
+
+  // JSON needs six characters for each of these, so 70 values exceed a page of 1 MB.
   const value = '\x01'.repeat(4_096)
   const names = Array.from({ length: 70 }, (_, index) => `long/${index + 100}`)
   await Promise.all(
@@ -135,6 +138,7 @@ test('long values shorten the pages of a listing, but no lock is omitted', async
 
   equal(listed, names)
 
+  // The lists within a lock or a session are cut short too, but the counts stay complete.
   const { sharers, holders } = (await nodes.query('get', { lock: 'much' })).body
   is(sharers, 70)
   ok(holders.length > 10 && holders.length < 70)
@@ -175,6 +179,8 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
   for (const token of [tokens[0], tokens.at(-1)]) {
     is((await nodes.query('validate', { lock: 'shared', token })).body, true)
   }
+
+  // A listing shows only ten holders per lock.
   is((await nodes.query('list', { prefix: 'shared' })).body.items[0].holders.length, 10)
   is((await nodes.query('get', { lock: 'shared' })).body.holders.length, 30)
 })
@@ -187,6 +193,7 @@ test('named values are set by the holder and survive the release', async ({ node
 
   is((await set('position', '42')).status, 200)
 
+  // A lock can have 16 named values.
   for (let n = 1; n < 16; n++) await set(`${n}`, '')
   equal((await set('one-more', '')).body.error.code, 'too-many-values')
 

@@ -207,6 +207,7 @@ test('a waiting client is woken only by changes to its own request', async ({ no
   const b = await nodes.openSession()
   await nodes.acquire(a, 'calm')
 
+  // A long poll calls `track` each time it goes to sleep, so a needless wake-up would add a call.
   const { track } = Waits.prototype
   let sleeps = 0
   Waits.prototype.track = function (read, wake) {

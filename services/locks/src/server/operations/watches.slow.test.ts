@@ -106,6 +106,8 @@ test('if too many locks change together, a watch says that any may have changed'
 
   const reader = await Reader.open(nodes, 'changes', { prefix: 'many/' })
   await nodes.submit('closeSession', { session })
+
+  // The item `null` means that any lock may have changed.
   while ((await reader.next()) !== null);
 
   await reader.close()
