@@ -91,6 +91,7 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
       }
     })
 
+    // The default deadline is 0 ms, so the client retries only if the deadline is extended.
     const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
 
@@ -100,15 +101,19 @@ test('a stall and its handshake extend the deadline, but a node that hangs or ha
   }
 
   const noQuorum = [503, 'no-quorum'] as const
-  const [inMinority, ...counts] = await Promise.all([
+  const [countInMinority, ...counts] = await Promise.all([
+    // The node loses its majority in a stall, so the client gives up before the success.
     countRequests([503, 'deadline-exceeded'], ...Array(20).fill(noQuorum), [200, '']),
+    // A stall is followed by a short handshake, so the client gets to the fifth response.
     countRequests(null, [504, 'deadline-exceeded'], [503, 'deadline-exceeded'], noQuorum, [200, '']),
+    // The node has no majority from the start, and gets one request.
     countRequests(noQuorum),
+    // The node hangs, and gets two requests.
     countRequests(null),
   ])
 
   equal(counts, [5, 1, 2])
-  ok(inMinority < 20, 'The client has waited for a node that lost its majority in the stall')
+  ok(countInMinority < 20, 'The client has waited for a node that lost its majority in the stall')
 })
 
 test('the client closes an idle connection before the server does', async () => {

@@ -21,6 +21,7 @@ const values = [
   -(2n ** 70n),
 
   new Date(0),
+  // The latest and the earliest time that a `Date` can represent.
   new Date(8.64e15),
   new Date(-8.64e15),
   new Uint8Array(0),

@@ -73,6 +73,8 @@ test('output is sent only once, even if the handler returns during a lease renew
     },
     async respond(request, response) {
       outputs.push(JSON.parse(await text(request)).output)
+
+      // The second request is a renewal. The handler returns while its response is delayed.
       if (outputs.length === 2) {
         renewal.dispatchEvent(new Event('begin'))
         await sleep(200)
@@ -83,41 +85,42 @@ test('output is sent only once, even if the handler returns during a lease renew
     },
   })
 
+  // The requests are the first lease, the renewal and the outcome.
   equal(outputs, ['', 'Hello\n', ''])
 })
 
 test('a handler that blocks past its lease sees an aborted signal before any timer runs', async () => {
   const stop = new AbortController()
-  const seen: boolean[] = []
+  const abortedStates: boolean[] = []
 
   await perform({
     stop,
     greet({ signal }) {
       const { now } = performance
-      seen.push(signal.aborted)
+      abortedStates.push(signal.aborted)
       performance.now = () => now.call(performance) + 600_000
-      seen.push(signal.aborted)
+      abortedStates.push(signal.aborted)
       performance.now = now
       stop.abort()
     },
     respond: (_, response) => response.end(formatLease(200000)),
   })
 
-  equal(seen, [false, true])
+  equal(abortedStates, [false, true])
 })
 
 test('an application waits for its first lease as long as the node responds', async () => {
   const { now } = performance
   const stop = new AbortController()
   let requests = 0
-  let calls = 0
+  let handlerCalls = 0
 
   await perform({
     stop,
     responseTimeoutMs: 60_000,
-    greet: () => void calls++,
+    greet: () => void handlerCalls++,
     respond(_, response) {
-      // The group stalls for a minute.
+      // The group stalls for a minute: 12 requests take 5 s each, and get no lease.
       const elapsedMs = Math.min(++requests, 12) * 5_000
       performance.now = () => now.call(performance) + elapsedMs
       response.end(formatLease(requests <= 12 ? 0 : 60_000))
@@ -127,7 +130,7 @@ test('an application waits for its first lease as long as the node responds', as
 
   performance.now = now
 
-  is(calls, 1)
+  is(handlerCalls, 1)
 })
 
 test('only the tail of long output is sent, and a request without a response is retried after a pause', async () => {
@@ -152,6 +155,7 @@ test('only the tail of long output is sent, and a request without a response is 
     },
   })
 
+  // A request carries at most 10,000 characters, so the whole output would need 100 requests.
   ok(sizes.length < 20, `${sizes.length} requests`)
 })
 
@@ -183,6 +187,7 @@ test('after a stop, all output is sent, and an unacknowledged outcome is sent ag
     },
   })
 
+  // `log` appends a line feed.
   equal([output.length, outcomes], [written.length + 1, 2])
 })
 
@@ -212,12 +217,12 @@ test('a run starts even if its node responds only to the second lease request', 
 test("if a lease expires before the node's response arrives, the handler waits for the next lease", async () => {
   const stop = new AbortController()
   let requests = 0
-  let requestsBefore = 0
+  let requestsBeforeStart = 0
 
   await perform({
     stop,
     greet() {
-      requestsBefore = requests
+      requestsBeforeStart = requests
       stop.abort()
     },
     async respond(_, response) {
@@ -227,7 +232,7 @@ test("if a lease expires before the node's response arrives, the handler waits f
     },
   })
 
-  ok(requestsBefore > 1, `${requestsBefore} requests`)
+  ok(requestsBeforeStart > 1, `${requestsBeforeStart} requests`)
 })
 
 test('no outcome is sent for a handler that was aborted because its node was silent', async () => {
@@ -293,6 +298,8 @@ test('a handler that ignores its signal causes a warning, which is also in the o
     },
     async respond(request, response) {
       output += JSON.parse(await text(request)).output
+
+      // Every renewal tells the worker that the run was stopped, which aborts the handler's signal.
       response.end(formatLease(600_000, ++requests > 1))
     },
   })

@@ -8,6 +8,9 @@ import { StoreClient } from './client.ts'
 
 test('`deletePrefix` is unapplied only if none of its transactions was applied', async () => {
   const rejection = { error: { code: 'forbidden', message: 'The role was taken away' } }
+
+  // The node returns the cluster time, applies the first call's first transaction, and then denies
+  // everything.
   const bodies = [{ result: { nowMs: 0 } }, { result: { deleted: 1, remaining: 1 } }]
   const server = createServer((_, response) => {
     const body = bodies.shift()
@@ -19,8 +22,8 @@ test('`deletePrefix` is unapplied only if none of its transactions was applied',
     responseTimeoutMs: 60_000,
   })
 
-  const fail = () => client.deletePrefix('a').catch(({ code, outcome }) => `${code} ${outcome}`)
-  const failures = [await fail(), await fail()]
+  const tryDelete = () => client.deletePrefix('a').catch(({ code, outcome }) => `${code} ${outcome}`)
+  const failures = [await tryDelete(), await tryDelete()]
 
   await client.close()
   server.close()

@@ -15,7 +15,7 @@ const json =
   (status: number, body: unknown): Responder =>
   (response) =>
     response.writeHead(status).end(JSON.stringify(body))
-const ok = (result: unknown): Responder => json(200, { result })
+const succeedWith = (result: unknown): Responder => json(200, { result })
 const rejectWith = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })
 const dead: Responder = (response) => response.destroy()
@@ -92,7 +92,7 @@ function followUntil(
 
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
   for (const failing of [dead, rejectWith(503, 'no-quorum')]) {
-    const { requests, requested, b } = await startNodes({ a: [failing], b: [ok({ value: 1 })] })
+    const { requests, requested, b } = await startNodes({ a: [failing], b: [succeedWith({ value: 1 })] })
 
     equal(await get(requests), { value: 1 })
 
@@ -102,12 +102,17 @@ test('if a node is dead or has no majority, a read and all later requests go to 
   }
 })
 
-const clusterTime = ok({ nowMs: 0 })
+const clusterTime = succeedWith({ nowMs: 0 })
 
 test('a command without a response is sent to the next node, with the same sequence number', async () => {
   for (const failing of [dead, rejectWith(503, 'no-quorum'), rejectWith(504, 'deadline-exceeded')]) {
-    const { requests, keys } = await startNodes({ a: [clusterTime, failing], b: [ok({ version: 2 })] })
+    const { requests, keys } = await startNodes({
+      a: [clusterTime, failing],
+      b: [succeedWith({ version: 2 })],
+    })
     equal(await put(requests), { version: 2 })
+
+    // Two requests were sent, and both had the same client id and sequence number.
     equal([keys.length, new Set(keys).size], [2, 1])
   }
 })
@@ -132,7 +137,10 @@ test('if no node can serve a request, the page stays with its node, and says whe
 })
 
 test('all streams move to another node when a request finds that their node has failed', async () => {
-  const { requests } = await startNodes({ a: [stream('from a'), dead], b: [ok({}), stream('from b')] })
+  const { requests } = await startNodes({
+    a: [stream('from a'), dead],
+    b: [succeedWith({}), stream('from b')],
+  })
 
   const calls = await followUntil('from b', requests, () => get(requests))
 
@@ -179,7 +187,7 @@ test('a stream reports that it is rejected for lack of a valid token', async () 
 
 test('without a majority, a query returns the last state that the node knew', async () => {
   const { requests, requested } = await startNodes({
-    a: [rejectWith(503, 'no-quorum'), ok({ value: 1 })],
+    a: [rejectWith(503, 'no-quorum'), succeedWith({ value: 1 })],
     b: [dead],
   })
   equal(await get(requests), { value: 1 })
@@ -187,7 +195,7 @@ test('without a majority, a query returns the last state that the node knew', as
 })
 
 test('changing a per-node setting does not fail over, and needs no cluster time', async () => {
-  const { requests, requested, a } = await startNodes({ a: [dead, ok({})], b: [ok({})] })
+  const { requests, requested, a } = await startNodes({ a: [dead, succeedWith({})], b: [succeedWith({})] })
 
   await requests.submit(({ admin }) => admin.submit.unsetSetting({ name: 'x', node: 1 }), a)
 

@@ -72,10 +72,13 @@ test('each kind of event has a link', () => {
     warning: [{}, 'overview/1'],
   }
 
+  // The samples must cover every event kind that occurs in the source code.
   equal(findAll(sources, /kind: '([\w-]+)',\s*level|(?<!\w\.)\binfo\('([\w-]+)',/g), Object.keys(samples))
   for (const [kind, [facts, paths]] of Object.entries(samples)) {
     equal(toPaths(findEventSubjects({ kind, facts }, 1)), paths)
   }
+
+  // An event of a service's own kind is linked by its facts.
   equal(toPaths(findEventSubjects({ kind: 'own', facts: { lock: 'a' } }, 1)), 'locks/a')
 })
 

@@ -43,6 +43,7 @@ test.after(({ group }) => group.close())
 
 const authAs = (name: string) => ({ authorization: `Bearer ${tokenFor(name)}` })
 
+/** Bodies for the routes that `fetchStatus` calls with POST. */
 const inputs: Record<string, object> = {
   '/value': { by: 0 },
   '/queries/admin/log': {},
@@ -77,6 +78,7 @@ test('requests without a valid token are denied, except for health, metrics and 
 })
 
 test('a route accepts tokens with its role or a higher one, and denies all others', async (context) => {
+  // The statuses are for a reader, a client and an operator. `/broken` throws once a caller is admitted.
   const expectedStatuses = {
     '/queries/admin/status': [200, 200, 200],
     '/queries/admin/load': [200, 200, 200],
@@ -115,7 +117,7 @@ test('an insecure node denies requests from foreign web pages, unless they have 
   }
   is(await fetchStatus(context, { host: 'counter.example' }, '/value'), 200)
 
-  // Otherwise, anybody could give themselves a proven identity.
+  // Creating a token needs a token even here, or else anybody could give themselves a proven identity.
   const sha256 = hashToken('mine')
   for (const [url, payload] of [
     ['/commands/admin/createToken', { identity: 'ann', sha256 }],
@@ -158,6 +160,8 @@ test("a node's web page can read responses from all nodes, but a foreign page ca
   is(allowedOrigin((await app.inject({ url: '/queries/admin/status', headers: foreign })).headers), undefined)
 })
 
+// Creating and revoking tokens
+
 /** Sends a request to node 1 with the operator's token. */
 function requestAsOperator(group: CounterGroup, method: 'GET' | 'POST', url: string, payload?: object) {
   return group.node(1).app.inject({ method, url, headers: authAs('operator'), ...(payload && { payload }) })
@@ -193,6 +197,7 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
   const isOpen = async () => (await countPolls(group.node(nodeid))) > before
   await waitUntil(isOpen)
 
+  // The stream must end with a `reauthenticate` event, and the long poll must lose its connection.
   const cut = responses.then((outcomes) =>
     equal(
       outcomes.map((outcome) =>
@@ -305,13 +310,19 @@ test('a request that waits behind a long poll is not applied after its token was
 
   logged.length = 0
   const { submit } = group.node(1).replica
+
+  // Raising the counter completes the long poll, so that the node gets to the request behind it.
   await submit.add(1)
   await waitUntil(() => logged.some((line) => line.includes('enableTls')))
   await submit.add(-1)
 
   is(JSON.parse(`${logged.find((line) => line.includes('enableTls'))}`).audit.status, 401)
+
+  // There is no CA, which shows that TLS was not enabled.
   is((await group.node(1).app.inject('/tls/ca')).statusCode, 404)
 })
+
+// The audit log and log limits
 
 test('the audit log names the identity behind each operator action, and no log shows a token hash', async ({
   group,
@@ -324,6 +335,9 @@ test('the audit log names the identity behind each operator action, and no log s
   const listed = await requestAsOperator(group, 'GET', '/queries/admin/identities')
 
   const audits = logged.map((line) => JSON.parse(line).audit).filter(Boolean)
+
+  // An action is logged twice, first with its body and then with its status. The anonymous request is not
+  // logged.
   equal(
     audits.map(({ identity, method, url, status, body }) => [identity, `${method} ${url}`, status ?? body]),
     [
@@ -360,6 +374,7 @@ test('a reader cannot flood the log with denied requests', async () => {
     await group.node(1).app.inject({ ...drain, headers: authAs('noisy') })
   }
 
+  // The extra line says that further rejections are omitted.
   is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
 })
 
@@ -382,6 +397,8 @@ test('a fencer that uses up its audit log quota is rejected, but an operator is 
 
     const lines = logged.filter((line) => line.includes('"audit"'))
     equal([actions < 2_400, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
+
+    // Each action logs two lines. Rejections are logged up to their limit, plus a line that says so.
     is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
   }
 })
@@ -392,8 +409,11 @@ test('a bug in a route cannot fill the log', async () => {
   logged.length = 0
   for (let count = 0; count < 2 * errorsMax; count++) await group.node(1).app.inject('/broken')
 
+  // Level 50 is pino's `error`. The extra line says that further errors are omitted.
   is(logged.filter((line) => JSON.parse(line).level === 50).length, errorsMax + 1)
 })
+
+// Nodes without a majority
 
 test('without a majority, a node uses the tokens it last knew, and still expires them', async () => {
   await using group = await openCounters({ insecure: false, optionsOf: () => ({ storage: undefined }) })

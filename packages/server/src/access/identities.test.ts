@@ -27,6 +27,7 @@ test('replaying the creation of a revoked token does not restore it', async () =
   await assert.rejects(identities.revoke('ann'), { code: 'not-found' })
   assert.deepEqual(identities.list(), [])
 
+  // The same holds if only one of an identity's tokens is revoked, here 'second'.
   await identities.addToken('ann', 'second', { role: 'client' })
   await identities.addToken('ann', 'third', { role: 'client' })
   await identities.revoke('ann', identities.list()[0]?.credentials[0]?.id)

@@ -85,6 +85,7 @@ test('a path parameter must match a prefix, even if it is passed in the query st
     '/folders/app%2Fa',
   ]
 
+  // Only the first two paths name a file under `app/`. The token has no prefix for folders.
   equal(await Promise.all(paths.map((url) => ask(url))), [200, 200, 403, 403, 403])
 })
 
@@ -133,6 +134,8 @@ test('a list has each permitted name once, in order, however the prefixes overla
   is(list({ prefix: 'b' }), '')
   is(list({ cursor: 'a/1' }), 'a/2 c/1 c/2')
   is(list({ cursor: 'b' }), 'c/1 c/2')
+
+  // A kind must not be looked up in `Object.prototype`.
   is(new Scope(createIdentity({}), 'constructor').has(''), false)
 })
 

@@ -95,6 +95,8 @@ test('a paused reader delays no command, fills no buffer, and gets the state as 
 test('a partitioned node sends no backup until it has caught up', async () => {
   group.network.partition([[1, 2], [3]])
   const { replica } = group.node(1)
+
+  // Wait until nodes 1 and 2 have formed a majority without node 3.
   await waitUntil(() => !(!replica.status.primary || replica.status.members.length > 2))
   const confirmed = await replica.submit.revise()
 
@@ -112,6 +114,8 @@ test('concurrent backups are limited per operator, and an abandoned backup frees
   is((await startBackup(1)).resume().statusCode, 429)
 
   for (const response of open) response.destroy()
+
+  // Retry until the node has noticed the closed connections.
   for (let status = 429; status !== 200; ) status = (await startBackup(1)).destroy().statusCode ?? 0
 })
 

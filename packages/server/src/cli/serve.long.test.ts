@@ -25,6 +25,7 @@ async function run(...options: string[]): Promise<readonly [code: number, output
 }
 
 test('an invalid command line is reported before anything is opened', async () => {
+  // Each case has the arguments, the exit code (1 for a failure, 2 for a usage error) and the output.
   const cases = [
     [['--help'], 0, /--group.*--port.*--storage.*--insecure.*--operator.*--dev/s],
     [['--dev', '--operator', 'x'], 2, /'--dev' cannot be used with option '--operator/],
@@ -58,6 +59,8 @@ test('--dev runs three nodes without Corosync, and responds to waiting clients o
 
   const headers = { 'content-type': 'application/json' }
   is((await fetch(`${urls[0]}/value`, { method: 'POST', headers, body: '{"by":0}' })).status, 200)
+
+  // The process has loaded neither the FFI module nor Corosync's library.
   is(/koffi|libcpg/.test(readFileSync(`/proc/${child.pid}/maps`, 'utf8')), false)
 
   const longPoll = fetch(`${urls[1]}/queries/counted?holdMs=50000`, { headers })

@@ -18,13 +18,13 @@ function secretBug(): never {
   throw new TypeError('secret')
 }
 
-const slowSchema = z.string().refine(async () => true)
+const asyncSchema = z.string().refine(async () => true)
 
 const machine = defineMachine({
   name: 'bugs',
   version: 1,
   initial: () => ({ rows: new Table<number>() }),
-  inputs: { crash: z.void(), check: slowSchema, set: z.string() },
+  inputs: { crash: z.void(), check: asyncSchema, set: z.string() },
   reducers: { crash: secretBug, check() {}, set: ({ rows }, key) => void rows.set(key, 1) },
 })
 
@@ -32,7 +32,7 @@ const selections = {
   throws: secretBug,
   promises: (async () => secretBug()) as () => unknown,
   iterates: ({ rows }: { rows: Pick<Table<number>, 'range'> }) => rows.range({ limit: 1 }) as unknown,
-  checks: query(slowSchema, () => 0),
+  checks: query(asyncSchema, () => 0),
 }
 
 const service = defineService({
@@ -75,6 +75,9 @@ for (const showsBugs of [false, true]) {
     )
 
     const messages = errors.map(({ message, details }) => `${message} ${details['stack']}`)
+
+    // These are the three calls that run `secretBug` directly: `submit.crash`, `query.throws` and
+    // `watch.throws`.
     for (const index of [0, 3, 7]) {
       ;(showsBugs ? match : not.match)(messages[index] as string, /: secret .*secretBug/s)
     }
@@ -108,6 +111,7 @@ test('a client that hangs up is not logged as an error', async () => {
 
   for (const request of requests) {
     for (const hangUp of ['destroy', 'resetAndDestroy', 'end'] as const) {
+      // The first request has an incomplete body, so there is no response to wait for.
       for (const waitsForData of request.endsWith('"a') ? [false] : [false, true]) {
         const socket = connectTcp(Number(new URL(group.url(1)).port), '127.0.0.1')
         await once(socket, 'connect')

@@ -91,8 +91,13 @@ test('reducers, queries and watches get the caller, and a user is distinct from 
     }
   }
 
+  // Both commands were applied, so the two callers do not share idempotency keys.
   is(counts.size, 2)
+
+  // `authenticate` never sees the group's own tokens.
   is(seenTokens.has('ann'), false)
+
+  // A command that is submitted directly to a replica has no caller.
   equal((await group.node(2).replica.submit.who(0)).caller, null)
 })
 
@@ -123,6 +128,7 @@ test('a user cannot reach routes outside the service definition through any adap
     '/queries/me',
   ])
 
+  // Within the service, a user has only the role of a client.
   await using user = connectAs(group, 'jwt-ann')
   equal(
     [await awaitCode(user.submit.reset()), await awaitCode(user.query.count())],

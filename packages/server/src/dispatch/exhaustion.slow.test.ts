@@ -148,6 +148,8 @@ for (const adapter of ['http', 'webSocket'] as const) {
 
       const grownMb = measureHeapMb() - beforeMb
       ok(grownMb < 64, `${grownMb} MB`)
+
+      // Another user (Ann) can still make small calls, and a group identity can even make padded ones.
       equal(
         [await queryFast('ann', padded), await queryFast('ann', {}), await queryFast('reader', padded)],
         ['overloaded unapplied', 'done', 'done'],
@@ -195,6 +197,8 @@ test('all users share a small audit quota for rejections, so that they cannot hi
   }
 
   await adapters.webSocket({ ...call, token: 'client' })
+
+  // The users have filled their shared quota, and the extra line is the rejection of 'client'.
   is(countLines(), rejectionsMax + 1)
 })
 

@@ -1,5 +1,9 @@
 // Tests the guarantees that every call has, for the short and long form of an operation and through each
 // adapter. The service runs alone, combined with others, and during an upgrade.
+//
+// The service is a bank that takes amounts in euros and returns balances in cents. The token 'tenant' is
+// limited to accounts under `own/`, and 'user-N' is a user whom only version N of the service accepts. An
+// adapter returns either the result, or the error's code and outcome as one string.
 
 import { randomUUID } from 'node:crypto'
 import { connect } from '@quorate/client'
@@ -113,7 +117,11 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
           const payOnce = (amount: number) =>
             call(pay, { account, amount }, { key: isKeyed ? randomUUID() : '' })
 
+          // The reducer throws for an amount of 13.
           is(await payOnce(13), 'reducer-failed unapplied')
+
+          // A tenth of a cent is applied, but the result schema allows only integers. The refund proves that
+          // it was applied.
           is(await payOnce(0.001), 'bad-result unknown')
           equal(await payOnce(-0.001), { cents: 0 })
         }
@@ -126,6 +134,8 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
         await call(pay, { account, amount: 1 })
         for (const amount of [1, -9, 'much']) await call(pay, { account, amount }, { token: 'operator' })
 
+        // The client's call is not logged. The operator's calls log their body and then their status, except
+        // that the invalid one logs only its status.
         equal(
           stage.audit.map(({ url, body, status }) => url === pay && (body ?? status)),
           [{ account }, 200, { account }, 409, 400],
@@ -170,6 +180,8 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     equal([await pay('webSocket', 1, 1), await pay('http', 2, 1)], Array(2).fill([100]))
     equal([await pay('http', 1, 2), await pay('webSocket', 3, 2)], Array(2).fill([200]))
     is(await pay('webSocket', 2, 1), 'command-expired')
+
+    // Another identity has its own sequence numbers.
     equal(await pay('webSocket', 2, 1, 'operator'), [300])
   })
 
@@ -234,6 +246,8 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
       is(await client.submit.claim(), 'e')
 
       const { nowMs } = await client.admin.query.time()
+
+      // The node reserves the last 2 s for a final attempt, which leaves 50 ms to wait.
       const headers = { 'idempotency-key': randomUUID(), 'quorate-deadline': `${nowMs + 2_050}` }
       // On a slow host, the deadline may pass anyway. After the whole wait, the outcome would be unknown.
       match(`${await adapters.http({ ...call, headers })}`, /^(empty|command-expired) unapplied$/)
@@ -295,6 +309,7 @@ for (const [title, [first, next]] of Object.entries(deployments)) {
     await expectVersion(2)
     is(await adapters.http(call), 'unauthorized')
 
+    // Version 1 has been cleaned up, and version 2 is set up once on each node.
     await waitUntil(() => !setUp.includes(1))
     equal(setUp, [2, 2, 2])
   })

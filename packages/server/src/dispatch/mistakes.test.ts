@@ -102,6 +102,7 @@ test('a retry that takes another branch, or a call that expires halfway, applies
     await client.submit.expire(10).catch((error) => error),
   ]
 
+  // The amounts 1 and 10 were each added once.
   is(await client.query.sum(), 11)
   equal(
     failures.map(({ code, outcome }) => `${code} ${outcome}`),
@@ -152,6 +153,8 @@ test('an upgraded node finds old parts, keeps old methods, and fails to start if
 
   await using group = await DevGroup.open(first, options)
   await group.crash(1)
+
+  // The node already has a built-in metric named `quorate_primary`.
   match(`${await group.restart(1, upgrade('primary')).catch(String)}`, /quorate_primary/)
 
   await group.restart(1, upgrade('own'))

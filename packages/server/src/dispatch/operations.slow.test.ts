@@ -239,6 +239,8 @@ test('a wrong result and an error in a query or feed have their own codes', asyn
   is((await catchError(client.watch.probe('bad-value').next())).code, 'bad-result')
 })
 
+// Waiting
+
 test('until wakes only when the data that it read changes', async ({ client }) => {
   const [a, b] = ['a', 'b'].map((key) => client.query.receive({ key }, { holdMs }))
   await waitUntil(() => seen.selects.includes('a') && seen.selects.includes('b'))
@@ -260,9 +262,11 @@ test('until returns the current value after holdMs, and without holdMs', async (
   is(await client.query.receive({ key: 'never' }), undefined)
   equal(await (await post(`${group.url(1)}/queries/mail/receive`, { key: 'never' })).json(), {})
 
-  // A call that has waited selects more than once.
+  // A call that waits selects more than once, so two selects show that neither of the two calls waited.
   is(count(seen.selects, 'never'), 2)
 })
+
+// Pages
 
 test('a page respects the limit, omits skipped entries, and has no cursor if nothing follows', async ({
   client,
@@ -292,6 +296,8 @@ test('a page of long items has fewer than the limit', async ({ client }) => {
   for (const key of keys) await client.submit.remove(key)
 })
 
+// Feeds and their cleanup
+
 test('a feed learns which rows have changed since its last call', async ({ client }) => {
   const changes = client.watch.changes()
 
@@ -300,6 +306,7 @@ test('a feed learns which rows have changed since its last call', async ({ clien
   await client.submit.post(['c/1'])
   equal((await changes.next()).value, ['c/1'])
 
+  // `reportNames` yields `null` instead of a list of more than 256 names.
   await client.submit.post(Array.from({ length: 300 }, (_, i) => `many/${i}`))
   is((await changes.next()).value, null)
 
@@ -350,8 +357,11 @@ test('deferred functions run when the quota rejects the stream', async ({ group 
   const closed = count(seen.closed, 'quota')
   for (const { body } of responses) await body?.cancel()
 
+  // Only the last stream was rejected, and only its deferred function had run.
   equal([responses.map(({ status }) => status), closed], [[...Array(streamsPerClientMax).fill(200), 429], 1])
 })
+
+// Service and client options
 
 test('the namespace is in each path, and a rejection is recognized with any status', async ({
   client,
@@ -380,6 +390,7 @@ test('concurrency limits the effects that each node performs', async ({ client, 
   const { started } = deliveries
   deliveries.mayFinish = true
 
+  // Each of the three nodes performs two effects at a time.
   is(started, 6)
 
   await waitUntil(() => deliveries.started === 10)

@@ -66,6 +66,7 @@ test.before(async (context) => {
 test.after(({ group }) => group.close())
 
 test("the running version's input limit applies", async ({ group }) => {
+  // The input has 7 bytes, and version 1 allows only 5.
   const call = { url: group.url(1), path: '/commands/add', token: 'secret', input: 1_000_000 }
   for (const send of Object.values(adapters)) is(await send(call), 'body-too-large')
 })
@@ -103,13 +104,13 @@ test('the built-in routes keep working during the upgrade', async ({ group }) =>
     logState: { index: replica.history.last },
   }
 
-  // The machine has no table.
-  const queries = Object.keys(app.swagger().paths ?? {}).flatMap(
+  // The `rows` query is left out, because it needs a table and the machine has none.
+  const adminQueries = Object.keys(app.swagger().paths ?? {}).flatMap(
     (path) => /^.queries.admin.(?!rows)(.*)/.exec(path)?.[1] ?? [],
   )
 
-  ok(queries.length > 10)
-  for (const name of queries) {
+  ok(adminQueries.length > 10)
+  for (const name of adminQueries) {
     is(await fetchStatus(group, 2, `/queries/admin/${name}`, 'POST', inputs[name]), 200, name)
   }
 
@@ -146,6 +147,8 @@ test('with the previous service, a node serves the old version, and idempotency 
 
   await group.crash(3)
   await group.restart(3, withPrevious)
+
+  // The retry of `add` returns its first result, and leaves the doubled sum unchanged.
   equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
   is(await fetchStatus(group, 1, '/commands/reset'), 404)
 

@@ -94,6 +94,8 @@ const add = (url: string, by = 1): Promise<Response> =>
 const readError = async (response: Response): Promise<any> =>
   ((await response.json()) as { error: unknown }).error
 
+// Clients that disconnect, and lost majorities
+
 test('a long poll is cancelled when its client disconnects', async (context) => {
   const url = (await context.open()).url(1)
   const client = new AbortController()
@@ -102,6 +104,7 @@ test('a long poll is cancelled when its client disconnects', async (context) => 
 
   client.abort()
 
+  // The fetch must reject.
   is(await response.then(Boolean, () => false), false)
   await untilPolling(context, 1, 0)
 })
@@ -196,6 +199,8 @@ test('a command right after the loss of the majority fails within its deadline',
   equal([code, outcome], ['no-quorum', 'unapplied'])
 })
 
+// Shutdown and configuration
+
 test('on shutdown, a node responds to waiting clients and accepts no new connections', async (context) => {
   const group = await context.open()
   const url = group.url(1)
@@ -206,6 +211,8 @@ test('on shutdown, a node responds to waiting clients and accepts no new connect
   const { status, headers } = await longPoll
 
   equal([status, headers.get('connection')], [200, 'close'])
+
+  // The fetch must reject, because the port is closed.
   is(await fetch(`${url}/healthz`).then(Boolean, () => false), false)
 })
 
@@ -285,13 +292,19 @@ test("the group uses the leader's settings, and each node its own limits", async
   }
 
   await untilConfigured(7)
+
+  // Adding 8 exceeds `most`, which the counter rejects with status 507.
   is((await add(group.url(3), 8)).status, 507)
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
 
   await configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
   await untilConfigured(8)
+
+  // `streamsPerClientMax` is no longer configured, and returns to its default.
   equal([service.limits.streamsPerClientMax, replica.admin.bounds.limits.openCommandsMax], [1_000, 300])
 })
+
+// TLS
 
 /** Returns the status of /healthz, and the name in the node's certificate. */
 function probeTls(url: string): Promise<readonly [number | undefined, string | undefined]> {
@@ -315,6 +328,8 @@ test('a certificate can be renewed while the node runs', async (context) => {
   equal(await probeTls(url), [200, 'first'])
 
   const second = certify(context.folder, 'second')
+
+  // The new certificate does not match the old key, so the node keeps the old pair.
   copyFileSync(second.cert, paths.cert)
   throws(() => tls.reload(), /Cannot use certificate .*first\.crt/)
   equal(await probeTls(url), [200, 'first'])
@@ -348,6 +363,8 @@ test('over TLS, a long response is sent in small parts, so that a slow client is
   }
 })
 
+// Opening a node
+
 const singleNodeOptions = () => ({
   group: 'alone',
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
@@ -376,6 +393,8 @@ test('a host name with several addresses gets one listener', async () => {
     const responses = addresses.map(({ address }) =>
       fetch(`http://${address}:${port}/healthz`).then(Boolean, () => false),
     )
+
+    // Only the first address accepts connections.
     equal(await Promise.all(responses), [true, false])
   } finally {
     Object.assign(dns, { lookup })

@@ -3,6 +3,10 @@ import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
 import { CallMemory, type Holder } from './call-memory.ts'
 
+/**
+ * Creates a limit of 800 kB, of which calls can reserve 600 kB and the running calls of identities can take
+ * 50 kB. A holder belongs to the client named by its first letter, so 'a1' and 'a2' are connections of 'a'.
+ */
 function createMemory() {
   const disconnected: string[] = []
   const holder = (name: string): Holder => ({
@@ -19,6 +23,8 @@ test('the client with the most bytes loses the connections that have been stalle
   memory.set(holder('b1'), 200_000)
   memory.set(reading, 150_000)
   for (const name of ['a2', 'a3', 'a4']) memory.set(holder(name), 150_000)
+
+  // a1 makes progress, which leaves a2 as the connection of 'a' that has been stalled the longest.
   memory.set(reading, 150_000)
   equal(disconnected, [])
 
@@ -82,6 +88,7 @@ test('a client can reserve half of what is free, and so can all users together',
     () => 'identity bob',
   ].map((name) => reserveAll(memory, name))
 
+  // The users take half of the 600 kB, Ann takes half of the rest, and Bob half of what she leaves.
   equal(
     reserved.map(({ length }) => length),
     [300, 150, 75],
@@ -96,13 +103,19 @@ test('reservations, responses and old states share one limit', () => {
 
   memory.pin(holder('a backup'), 400_000)
   memory.set(holder('b1'), 200_000)
+
+  // A pinned state never counts as making progress.
   is(memory.countActive('a', 0, 0), 0)
 
+  // Client 'c' reserves 300 kB, which fits next to b1 only without the backup.
   reserveAll(memory, () => 'c')
   equal([disconnected, memory.bytes], [['a backup'], 500_000])
 })
 
-/** Starts short calls until the client must wait. Returns the functions that finish them. */
+/**
+ * Starts calls of 1 kB until the client must wait, which is after 25 calls, or half of the pool. Returns the
+ * functions that finish them.
+ */
 function runAll(memory: CallMemory, client: string): (() => void)[] {
   const finishers: (() => void)[] = []
   while (memory.mayRun(client)) finishers.push(memory.countRunning(client, 1_000))

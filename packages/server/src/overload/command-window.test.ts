@@ -95,6 +95,7 @@ test('each cheap command makes room for two', async () => {
   await group.apply(() => group.spentMs['ann'] === 4)
   await turn()
 
+  // The window starts with four slots, and each of the four applied commands has added one.
   is(group.open.length, 8)
 
   await group.apply()
@@ -108,6 +109,7 @@ test("a new client cannot fill the room made by another client's cheap commands"
   group.submit('bob', 20, 100)
   await turn()
 
+  // Bob gets only the four slots that every client starts with.
   is(group.open.length, 4)
 
   await group.apply()
@@ -130,6 +132,8 @@ test('a waiting command fails as unapplied if its client disconnects', async () 
 
 test('in a stall, waiting commands fail as unapplied, so that their clients can ask another node', async () => {
   const group = new Group()
+
+  // Four of Ann's commands fill the window, so her fifth and Bob's command have to wait.
   group.submit('ann', 5, 1)
   group.submit('bob', 1, 1)
 
@@ -138,6 +142,8 @@ test('in a stall, waiting commands fail as unapplied, so that their clients can 
   await turn()
 
   equal(group.failures, Array(2).fill('DeadlineExceeded unapplied'))
+
+  // `null` means that a new command does not have to wait.
   is(group.window.enter(createSender('ann'), 'add'), null)
 })
 

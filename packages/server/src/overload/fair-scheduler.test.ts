@@ -8,7 +8,10 @@ let nowMs = 0
 test.before.each(() => void mock.method(performance, 'now', () => nowMs))
 test.after.each(() => mock.restoreAll())
 
-/** Runs tasks that each take `costMs`. Returns their names, grouped by the turns of the event loop. */
+/**
+ * Runs tasks that each take `costMs`. Returns their names, grouped by the turns of the event loop. The first
+ * letter of a task's name is its client.
+ */
 async function runTasks(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
   const scheduler = new FairScheduler()
   const done: string[] = []
@@ -51,6 +54,8 @@ test('the most recently paused work resumes first, so that few responses are hal
 
 test('waiting work yields to new connections, but only for one turn', async () => {
   const scheduler = new FairScheduler()
+
+  // Start a turn and use up its time, so that the task is queued.
   scheduler.hasTime()
   nowMs += turnMs
 
@@ -66,11 +71,14 @@ test('waiting work yields to new connections, but only for one turn', async () =
     await turn()
   }
 
+  // Five connections take one turn's worth of time, so the task runs after the sixth.
   is(accepted, 6)
 })
 
 test('a queued task knows its client, and its error reaches the caller', async () => {
   const scheduler = new FairScheduler()
+
+  // Start a turn and use up its time, so that the task is queued.
   scheduler.hasTime()
   nowMs += turnMs
 

@@ -18,6 +18,7 @@ test('users and group identities have separate totals', () => {
   )
   const releases: (() => void)[] = []
 
+  /** Opens one stream each for new clients with this name prefix. Returns how many were admitted. */
   const fill = (prefix: string): number => {
     for (let count = 0; count < 1000; count++) {
       try {
@@ -30,8 +31,10 @@ test('users and group identities have separate totals', () => {
     return Number.POSITIVE_INFINITY
   }
 
+  // With 2 streams per client, users get 10 times as many in total, and identities 50 times as many.
   equal([fill('user:'), fill('token')], [20, 100])
 
+  // Closing three streams of users makes room only for other users.
   for (const release of releases.splice(0, 3)) release()
   equal([fill('other'), fill('user:other')], [0, 3])
 })
@@ -67,6 +70,7 @@ test('users who fill the call memory lose their own connections, even if an oper
   for (let count = 0; count < 39; count++) hold(`identity user:${count}`, 20_000)
   hold('identity root', 100_000)
 
+  // Eviction goes down from 880 kB to 7/8 of the limit, or 700 kB, which takes nine users' connections.
   equal([lost.length, lost.includes('identity root')], [9, false])
 })
 
@@ -88,6 +92,8 @@ test('strangers lose their connections first, unless they hold little memory', (
 
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   const strangers = 300 - lost.filter((client) => client !== 'identity root').length
+
+  // Strangers keep their sixteenth of the limit, which is about 21 of their responses.
   ok(strangers >= 20 && strangers <= 21 && memory.bytes <= memory.bytesMax, `${strangers}`)
 })
 

@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { SharedReads } from './shared-reads.ts'
 
+/** Starts 20 callers. The first 16 reach the limit on reads in flight, and the other 4 are queued. */
 function startReads() {
   const started: { resolve(): void; reject(error: Error): void }[] = []
   const reads = new SharedReads(() => new Promise((resolve, reject) => started.push({ resolve, reject })))
@@ -36,8 +37,11 @@ test('queued callers fail with the oldest read, so that no caller waits for two 
 
   started[0]?.reject(new Error('late'))
   await turn()
+
+  // The oldest read fails its own caller and the four queued callers.
   equal(outcomes, Array(5).fill('late'))
 
+  // The failed read has freed its slot.
   void reads.read()
   is(started.length, 17)
 })

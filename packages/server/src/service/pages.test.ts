@@ -37,7 +37,8 @@ test('every cursor resumes its list at the next row', () => {
   }
 })
 
-test('no cursor reaches rows outside its list', () => {
+test('no cursor reaches rows outside its list, and a malformed cursor is rejected', () => {
+  // These are forged cursors into an index, with index values of each type.
   const cursors = ['bigint:0:-1', 'boolean:0:false', 'number:0:-9', 'number:0:9', 'string:0:z']
 
   for (const list of lists) {

@@ -1,4 +1,7 @@
 // Tests `checkLinearizable`, mostly with short histories that show one rule each.
+//
+// `done(client, input, output, [invokedAt, returnedAt])` is an operation that returned, and
+// `lost(client, input, invokedAt)` is one with an unknown outcome. Registers and counters start at 0.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -122,6 +125,8 @@ test('a read sees writes that completed before it started, even if an earlier re
   assert.is(registerVerdict([early, written, done(1, read, 1, [4, 6])]), 'ok')
 })
 
+// Unknown outcomes
+
 test('a write with an unknown outcome may have taken effect', () => {
   assert.is(registerVerdict([done(2, read, 1, [2, 3])]), 'violation')
   assert.is(registerVerdict([lost(1, write(1), 0), done(2, read, 1, [2, 3])]), 'ok')
@@ -154,6 +159,8 @@ test('an addition with an unknown outcome may have taken effect once or never, b
 test('if different sets of operations with unknown outcomes lead to the same state, each set is tried', () => {
   const two = { type: 'add', by: 2 } as const
   const readAt = (value: number, at: number) => done(9, { type: 'read' } as const, value, [at, at + 1])
+
+  // Both 1 + 1 and 2 explain the first read, but only the latter leaves an addition of 1 for the second.
   const history = [lost(1, add, 0), lost(2, add, 0), lost(3, two, 0), readAt(2, 1), readAt(3, 3)]
 
   assert.is(checkLinearizable(history, counterModel()).verdict, 'ok')
@@ -163,6 +170,8 @@ test('a swap with an unknown outcome takes effect only if it finds the expected 
   assert.is(registerVerdict([lost(1, swap(0, 5), 0), done(2, read, 5, [2, 3])]), 'ok')
   assert.is(registerVerdict([lost(1, swap(1, 5), 0), done(2, read, 5, [2, 3])]), 'violation')
 })
+
+// Keys and invalid histories
 
 test('keys are independent, and the violation names its key', () => {
   const history = [
@@ -197,6 +206,8 @@ test('an operation that returns before it is invoked is an error', () => {
   )
   assert.throws(() => registerVerdict([lost(7, read, Number.NaN)]), /client 7 is invoked at NaN/)
 })
+
+// Large histories
 
 /**
  * 40 concurrent additions of whole numbers with unknown outcomes, and a read of 0.5. No additions lead to
@@ -279,6 +290,9 @@ test('a history of 10,000 operations can be checked even if one in fifty outcome
   const result = checkLinearizable(longHistory(10_000, 10, 50), registerModel(0))
   assert.is(result.verdict, 'ok')
 })
+
+// The models. For a lock, `acquire` returns a fencing token, or `null` if the lock is taken, and `release`
+// returns whether the owner held it.
 
 const acquire = (owner: string): LockInput => ({ type: 'acquire', owner })
 const release = (owner: string): LockInput => ({ type: 'release', owner })

@@ -1,4 +1,5 @@
-// Tests the text that explains a violation.
+// Tests the text that explains a violation. history.test-support.ts describes the notation of `done` and
+// `lost`.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -67,6 +68,7 @@ test('if many operations could be next, the explanation shows some and counts th
 
   const explanation = explain(history, registerModel(0))
 
+  // Eight of the 20 candidates are shown.
   assert.match(explanation, /and 12 more$/)
 })
 

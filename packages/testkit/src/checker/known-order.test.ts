@@ -1,4 +1,5 @@
-// Tests the check of histories whose order is known.
+// Tests the check of histories whose order is known. history.test-support.ts describes the notation of `done`
+// and `lost`.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -39,6 +40,7 @@ test('the true order of a history is accepted, and a non-linearizable history is
     counts[verdict]++
   }
 
+  // Each verdict must occur in more than a tenth of the seeds, or the test would prove little.
   assert.ok(counts.ok > 400 && counts.violation > 400, JSON.stringify(counts))
 })
 

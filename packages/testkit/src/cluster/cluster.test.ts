@@ -7,6 +7,8 @@ import { completeImpairment } from './impairment.ts'
 import { parseRingStatus } from './node.ts'
 import { waitFor, within } from './wait.ts'
 
+// Configuration and quorum
+
 test('corosync.conf names every node, and votes that differ from 1', () => {
   const conf = createCorosyncConf([1, 2], { tokenMs: 500, quorum: { votes: { 2: 3 } } })
 
@@ -39,8 +41,17 @@ test('after a cold start, nodes with a majority of the votes are quorate, and no
 
 test('with two_node and without wait_for_all, one of two nodes is quorate', () => {
   assert.ok(isQuorateAfterColdStart([1], [1, 2], { twoNode: true, waitForAll: false }))
+
+  // `two_node` turns on `wait_for_all` by default.
   assert.not(isQuorateAfterColdStart([1], [1, 2], { twoNode: true }))
 })
+
+// Relayed packets
+
+const icmpProtocol = 1
+const tcpProtocol = 6
+const udpProtocol = 17
+const moreFragmentsFlag = 0x2000
 
 /**
  * Builds a packet as the relay receives it, by default for node 2. `transport` is the inner UDP or TCP
@@ -53,6 +64,8 @@ function buildPacket(
 ): Buffer {
   const vxlan = Buffer.from('0800000000000500', 'hex')
   const ethernet = Buffer.from(`${to.replaceAll(':', '')}0200000000010800`, 'hex')
+
+  // An IPv4 header from 10.0.0.1 to 10.0.0.2. Its length, fragment field and protocol are filled in below.
   const ip = Buffer.from('450000000000000040000000' + '0a0000010a000002', 'hex')
 
   ip.writeUInt16BE(20 + transport.length, 2)
@@ -72,11 +85,14 @@ function receiverSum(protocol: number, transport: Buffer): number {
   return total % 0xffff || 0xffff
 }
 
+/** The combined length of the VXLAN, Ethernet and IP headers. */
 const transportOffset = 8 + 14 + 20
 
 for (const payload of ['', 'x', 'even', 'Grüße']) {
   test(`a UDP packet gets a valid checksum: "${payload}"`, () => {
     const body = Buffer.from(payload)
+
+    // The header has the two ports, the length, and a checksum that is not valid yet.
     const udp = Buffer.concat([
       Buffer.from('1f901b58', 'hex'),
       Buffer.from([0, 8 + body.length]),
@@ -84,28 +100,28 @@ for (const payload of ['', 'x', 'even', 'Grüße']) {
       body,
     ])
 
-    const frame = buildPacket(17, udp)
+    const frame = buildPacket(udpProtocol, udp)
     completeChecksum(frame)
 
-    assert.is(receiverSum(17, frame.subarray(transportOffset)), 0xffff)
+    assert.is(receiverSum(udpProtocol, frame.subarray(transportOffset)), 0xffff)
   })
 }
 
 test('a TCP packet gets a valid checksum', () => {
   const tcp = Buffer.concat([Buffer.alloc(20, 7), Buffer.from('payload')])
-  const frame = buildPacket(6, tcp)
+  const frame = buildPacket(tcpProtocol, tcp)
 
   completeChecksum(frame)
 
-  assert.is(receiverSum(6, frame.subarray(transportOffset)), 0xffff)
+  assert.is(receiverSum(tcpProtocol, frame.subarray(transportOffset)), 0xffff)
 })
 
 test('fragments, other protocols and truncated packets are not changed', () => {
   const udp = Buffer.from('1f901b5800081480', 'hex')
   for (const frame of [
-    buildPacket(17, udp, { fragment: 0x2000 }),
-    buildPacket(1, udp),
-    buildPacket(17, udp).subarray(0, 44),
+    buildPacket(udpProtocol, udp, { fragment: moreFragmentsFlag }),
+    buildPacket(icmpProtocol, udp),
+    buildPacket(udpProtocol, udp).subarray(0, 44),
   ]) {
     const before = Buffer.from(frame)
     completeChecksum(frame)
@@ -114,12 +130,15 @@ test('fragments, other protocols and truncated packets are not changed', () => {
 })
 
 test('the target of a frame is the node that has the destination address', () => {
-  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8))), 2)
+  assert.is(readTargetId(buildPacket(udpProtocol, Buffer.alloc(8))), 2)
 })
 
 test('multicast frames, and frames to an address that nobody has, have no target', () => {
-  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8), { to: hardwareAddressOf(255) })), undefined)
-  assert.is(readTargetId(buildPacket(17, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
+  assert.is(
+    readTargetId(buildPacket(udpProtocol, Buffer.alloc(8), { to: hardwareAddressOf(255) })),
+    undefined,
+  )
+  assert.is(readTargetId(buildPacket(udpProtocol, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
   assert.is(readTargetId(Buffer.alloc(10)), undefined)
 })
 
@@ -132,6 +151,8 @@ test('negative times and ratios above 1 are rejected', () => {
   assert.throws(() => completeImpairment({ jitterMs: Number.NaN }), /jitterMs is NaN/)
   assert.throws(() => completeImpairment({ lossRatio: 20 }), /lossRatio is 20/)
 })
+
+// Ring status
 
 /** Output of corosync-quorumtool 3.1.7. */
 const quorumtoolOutput = `Quorum information
@@ -178,6 +199,8 @@ test('nodes do not agree if a ring id or a member differs, or a response is miss
   assert.not(isRingOf([ring, undefined], [1, 2]))
   assert.not(isRingOf([undefined, undefined], [1, 2]))
 })
+
+// Waiting
 
 async function catchMessage(promise: Promise<unknown>): Promise<string> {
   return promise.then(

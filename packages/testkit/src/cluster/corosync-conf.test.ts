@@ -4,7 +4,7 @@ import { suite, test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { CorosyncConf, CorosyncConfError, formatCorosyncConf, parseCorosyncConf } from './corosync-conf.ts'
 
-const text = `# How the ring works
+const sampleText = `# How the ring works
 totem {
     version: 2
     token: 3000
@@ -44,7 +44,7 @@ quorum {
 `
 
 function parseSample(): CorosyncConf {
-  return parseCorosyncConf(text)
+  return parseCorosyncConf(sampleText)
 }
 
 const reading = suite('corosync.conf, reading by path')
@@ -99,12 +99,12 @@ const writing = suite('corosync.conf, writing by path')
 
 writing('replaces a value in place and keeps everything else', () => {
   const conf = parseSample().set('nodelist.node.1.ring0_addr', '10.0.0.2')
-  assert.is(formatCorosyncConf(conf), text.replace('fd00::2', '10.0.0.2'))
+  assert.is(formatCorosyncConf(conf), sampleText.replace('fd00::2', '10.0.0.2'))
 })
 
 writing('appends a new key to its section', () => {
   const conf = parseSample().set('quorum.device.votes', 1)
-  assert.is(formatCorosyncConf(conf), text.replace('model: net\n', 'model: net\n        votes: 1\n'))
+  assert.is(formatCorosyncConf(conf), sampleText.replace('model: net\n', 'model: net\n        votes: 1\n'))
 })
 
 writing('creates missing sections, with the link number or subsystem that selects them', () => {
@@ -202,6 +202,7 @@ test('formatting keeps a no-break space at the end of a value, because Corosync 
 })
 
 test('formatting does not make a line longer than Corosync can read', () => {
+  // Both lines have the maximum of 510 bytes, so indenting them would make them too long.
   const conf = parseCorosyncConf(`totem {\n#${'c'.repeat(509)}\na:${'v'.repeat(508)}\n}`)
   assert.equal(parseCorosyncConf(formatCorosyncConf(conf)).entries, conf.entries)
 })

@@ -19,6 +19,7 @@ const leases = defineMachine({
   },
   reducers: {
     acquire(state, input: { name: string; forMs: number }, { now, schedule, emit, origin }) {
+      // This write precedes the rejection, so that a test can check that it is undone.
       state.holders['touched'] = 0
       if (input.name in state.holders) throw new Rejection('held', 'It is held', input.name)
       delete state.holders['touched']

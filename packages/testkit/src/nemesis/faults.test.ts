@@ -12,8 +12,8 @@ import {
 } from './faults.ts'
 import { type Episode, Schedule, type ScheduledFault, type Shift } from './schedule.ts'
 
-function draw(seed: number, nodes: number, durable = false, count = 300): Episode[] {
-  const schedule = new Schedule(seed, nodes, { durable })
+function draw(seed: number, nodeCount: number, durable = false, count = 300): Episode[] {
+  const schedule = new Schedule(seed, nodeCount, { durable })
   return Array.from({ length: count }, () => schedule.next())
 }
 
@@ -26,14 +26,14 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 })
 
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
-  for (const nodes of [3, 5]) {
-    const faults = faultsOf(draw(1, nodes))
+  for (const nodeCount of [3, 5]) {
+    const faults = faultsOf(draw(1, nodeCount))
     equal(new Set(faults.map(({ kind }) => kind)).size, 14)
 
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
-      Array.from({ length: nodes }, (_, index) => index + 1),
+      Array.from({ length: nodeCount }, (_, index) => index + 1),
     )
   }
 })
@@ -47,6 +47,7 @@ test('`kill-all` is drawn only if replicas are durable', () => {
 test('faults are sorted by start time, may overlap, and have a duration', () => {
   const episodes = draw(2, 3)
 
+  // In some episode, the first fault is still active when the second starts.
   ok(episodes.some(({ faults: [first, second] }) => first && second && first.lastsMs > second.beginMs))
 
   for (const { faults } of episodes) {
@@ -169,19 +170,20 @@ test('if a node has two link faults, the later one applies', () => {
   equal(nodeCondition(1, [lossy, slow]).link, slow)
   equal(nodeCondition(2, [slow, lossy]).link, slow)
 
+  // A fault of the direct channel is tracked separately, so it does not replace a fault of Corosync's link.
   const cut: LinkFault = { ...lossy, kind: 'cut-direct', lossRatio: 1 }
   equal(nodeCondition(1, [slow, cut]), { ...healthy, link: slow, direct: cut })
 })
 
 test('at most a minority of the replicas may be blank at one time', () => {
-  for (const [voters, lost] of [
+  for (const [voters, blankMax] of [
     [3, 1],
     [4, 1],
     [5, 2],
   ] as const) {
     const budget = new KillBudget(voters)
     const granted = Array.from({ length: voters }, (_, index) => budget.spend(index + 1))
-    is(granted.filter(Boolean).length, lost)
+    is(granted.filter(Boolean).length, blankMax)
   }
 })
 

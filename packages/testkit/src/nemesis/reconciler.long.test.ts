@@ -23,9 +23,11 @@ class Part {
       })
     }
 
-    const letter = ([fault]: readonly Fault[]): string =>
+    // The reconciler derives a condition from faults, so `want` encodes its letter as a node id in a fake
+    // fault.
+    const decodeLetter = ([fault]: readonly Fault[]): string =>
       fault && 'groups' in fault ? String.fromCharCode(...fault.groups.flat()) : 'a'
-    this.reconciler = new Reconciler(letter, move, ({ message }) => this.errors.push(message))
+    this.reconciler = new Reconciler(decodeLetter, move, ({ message }) => this.errors.push(message))
   }
 
   want(letter: string): void {
@@ -86,6 +88,7 @@ test('a failed move is reported, and retried when its condition is wanted again'
   part.want('b')
   equal(part.moves, ['b', 'b'])
 
+  // `settled` waits for the retry.
   let isSettled = false
   const settled = part.reconciler.settled().then(() => {
     isSettled = true

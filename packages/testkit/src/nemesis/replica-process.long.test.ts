@@ -41,6 +41,7 @@ test('a replica waits for its daemon, but exits on a permanent error, which ever
   const replica = new ReplicaProcess(node, {
     program: fileURLToPath(new URL('./failing-replica.test-support.ts', import.meta.url)),
     settings,
+    // The attempts to open fail with these codes in order, and only the last one is permanent.
     env: { FAILURES: 'CS_ERR_LIBRARY,CS_ERR_TRY_AGAIN,EINVAL' },
   })
 

@@ -25,6 +25,7 @@ function simulateWait(
       budget.spend({
         atMs: 1000 * afterS,
         ringId,
+        // Two processes with arbitrary ids, of which only the first ever waits.
         waitedMs: new Map([
           [7, waitedMs],
           [8, 0],
@@ -48,6 +49,8 @@ test('on an idle host, a stuck group is reported after the timeout', () => {
 
 test('a stuck group is reported within 180 s, even if the timeout is longer', () => {
   const { error } = simulateWait(() => ({ ringId: '1.4' }), 300_000)
+
+  // A timeout is capped at 90 % of the overall limit of 180 s.
   match(error.message, /^Waited 162 s for a commit\. Time in which .+ is not included\.\n/)
 })
 
@@ -59,6 +62,8 @@ test('a stuck group is reported later if the host was busy for half of the time'
 
 test('time does not count while Corosync changes its ring', () => {
   const { afterS } = simulateWait((second) => ({ ringId: second < 50 ? `1.${second}` : '1.50' }))
+
+  // The timeout of 60 s starts to run after 50 s of ring changes.
   is(afterS, 110)
 })
 
@@ -81,6 +86,7 @@ test('it is a violation if Corosync forms no ring on an idle host', () => {
 })
 
 test('readCpuWaits returns how long each process has waited, and omits processes that have exited', () => {
+  // No process has the id 2 ** 30.
   const waits = readCpuWaits([process.pid, 2 ** 30, undefined])
   is(waits.size, 1)
   ok((waits.get(process.pid) ?? -1) >= 0)

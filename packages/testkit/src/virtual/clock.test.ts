@@ -97,6 +97,9 @@ test('an invalid cron expression is reported, and its timer is cancelled', async
   await Promise.all(replicas.map((replica) => replica.close()))
 })
 
+/** Passed as `keepsAlive` to `setTimer`, this creates a background timer. */
+const inBackground = false
+
 test('if a background timer cancels the next timer, the one after it does not fire early', async () => {
   const clock = new VirtualClock()
   const firedAt: number[] = []
@@ -104,7 +107,7 @@ test('if a background timer cancels the next timer, the one after it does not fi
   const cancel = clock.setTimer(100, fire)
 
   clock.setTimer(5000, fire)
-  clock.setTimer(50, cancel, false)
+  clock.setTimer(50, cancel, inBackground)
   await clock.advance(200)
   equal(firedAt, [])
 
@@ -119,7 +122,7 @@ test('if a background timer sets a timer without a delay, the new timer fires be
     hasFired = true
   }
 
-  clock.setTimer(100, () => clock.setTimer(0, fire), false)
+  clock.setTimer(100, () => clock.setTimer(0, fire), inBackground)
   await clock.advance(100)
 
   ok(hasFired)

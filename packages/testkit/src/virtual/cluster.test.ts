@@ -118,6 +118,7 @@ test('`repair` throws the error of a failed start once, and then starts the serv
 })
 
 test('`close` throws the error of a failed start that `repair` has not thrown', async () => {
+  // Starts succeed while this is `undefined`, and fail once it is a number.
   let failures: number | undefined
   const start = async () => {
     if (failures === undefined) return { close: async () => {} }
@@ -127,6 +128,8 @@ test('`close` throws the error of a failed start that `repair` has not thrown', 
 
   const cluster = await VirtualCluster.start({ nodes, start })
   cluster.kill(2)
+
+  // Disturb the cluster at random until it has tried to restart a service.
   for (failures = 0; failures === 0; await cluster.clock.advance(100)) cluster.disturb()
 
   match(String(await cluster.close().catch((reason) => reason)), /no configuration/)

@@ -44,6 +44,8 @@ for (const skewMs of [-90_000, 90_000]) {
     const [replica] = replicas as [Replica<typeof leases>]
 
     const before = await replica.submit.times(null)
+
+    /** Returns how far a time of day is off. `passedMs` excludes the 1,000 ms in which the group started. */
     const errorMs = (timeOfDay: number, passedMs: number) => timeOfDay - correctMs - 1000 - passedMs
     ok(Math.abs(errorMs(before.timeOfDay, 0) - skewMs) < 250)
 
@@ -55,6 +57,7 @@ for (const skewMs of [-90_000, 90_000]) {
     ok(Math.abs(errorMs(after.timeOfDay, 5000)) < 250, `wrong by ${errorMs(after.timeOfDay, 5000)} ms`)
     ok(Math.abs(after.now - before.now - 5000) < 250, `now has jumped by ${after.now - before.now - 5000} ms`)
 
+    // The lease of 10 s is still held after 9.7 s, and has expired after 10.3 s.
     await advance(4700)
     equal(
       replicas.map(({ state }) => state.isHeld),

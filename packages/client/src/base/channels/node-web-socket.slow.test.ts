@@ -1,5 +1,6 @@
 // Tests our WebSocket client against the server from the `ws` package, which rejects frames that violate
-// RFC 6455.
+// RFC 6455. Its close codes are 1000 (normal), 1001 (going away), 1002 (protocol error), 1003 (unsupported
+// data), 1007 (invalid payload) and 1009 (message too big).
 
 import { EventEmitter, on, once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
@@ -49,6 +50,8 @@ async function connect() {
 test('messages with all three length encodings arrive in both directions', async () => {
   using connection = await connect()
   connection.peer.on('message', (bytes, binary) => connection.peer.send(bytes, { binary }))
+
+  // A length is encoded in 7 bits up to 125, in 16 bits up to 65,535, and otherwise in 64 bits.
   const messages = [0, 1, 125, 126, 127, 65_535, 65_536, 3_000_001].map(
     (bytes) => 'ä'.repeat(bytes / 2) + 'x'.repeat(bytes % 2),
   )
@@ -78,6 +81,7 @@ test('a frame may arrive byte by byte', async () => {
   const lengthEncodings = { 1: [1], 256: [126, 1, 0], 65536: [127, 0, 0, 0, 0, 0, 1, 0, 0] }
 
   for (const [length, encoding] of Object.entries(lengthEncodings)) {
+    // A ping (0x89) with the payload "ab", followed by the header of a text frame (0x81) and its first "x".
     for (const byte of [0x89, 2, 0x61, 0x62, 0x81, ...encoding, 0x78]) {
       connection.socket.write(Uint8Array.of(byte))
       await nextTurn().then(nextTurn)
@@ -106,7 +110,11 @@ test('the client sends a close frame when it closes', async () => {
   is((await once(connection.peer, 'close'))[0], 1000)
 })
 
-/** Frames in hexadecimal, and the code with which the client must close. */
+/**
+ * Frames in hexadecimal, and the code with which the client must close. A frame's first digit holds FIN (8)
+ * and the reserved bits, and its second is the opcode: 0 continuation, 1 text, 2 binary, 8 close, 9 ping. The
+ * next byte holds the mask bit and the length, where 7e and 7f announce a length of two and eight bytes.
+ */
 const closingFrames: Record<string, readonly [frames: string, code: number]> = {
   'a close frame': ['88 02 03e8', 1000],
   'an empty close frame': ['88 00', 1000],
@@ -142,6 +150,7 @@ for (const [name, [frames, code]] of Object.entries(closingFrames)) {
     using connection = await connect()
     const peerClosed = once(connection.peer, 'close')
 
+    // The appended frame is the valid message "x". The connection must close without delivering it.
     connection.socket.write(Buffer.from(`${frames} 81 01 78`.replaceAll(' ', ''), 'hex'))
 
     is(await Promise.race([connection.next(), connection.closed.then(() => null)]), null)
@@ -154,6 +163,7 @@ test('a client that cannot send keeps only the last pong', async () => {
   const pongs: string[] = []
   connection.peer.on('pong', (data) => pongs.push(`${data}`)).pause()
 
+  // The peer has stopped reading, so this message fills the socket buffers and the pongs have to wait.
   connection.client.send('x'.repeat(16 * 2 ** 20))
   for (const data of ['1', '2', '3']) connection.peer.ping(data)
   connection.peer.send('pinged')
@@ -184,6 +194,7 @@ for (const header of [
 test('a connection that breaks within a frame is reported', async () => {
   using connection = await connect()
 
+  // The text frame announces five bytes, but has only one.
   connection.socket.end(Uint8Array.of(0x81, 5, 0x78))
 
   match(await connection.closed, 'closed')
@@ -226,6 +237,7 @@ for (const status of [403, 502]) {
         1_000 * 61_000,
       )
 
+    // The client retries the upgrade after at most 60 s, so each simulated minute allows another handshake.
     performance.now = () => now.call(performance) + minutes * 61_000
 
     try {

@@ -1,4 +1,10 @@
 // Each row describes one call: the reply to each attempt, when it arrives, and what the call must do next.
+// The decisions are written as follows:
+//
+// - `return OUTCOME`: the caller gets the reply.
+// - `leave, pause MS`: the client leaves the node, and the call is retried after the pause.
+// - `searching, pause MS` or `pinned, pause MS`: the call is retried on that route, but the client stays.
+// - `ERROR OUTCOME`, such as `unavailable unknown`: the call gives up with that error code or status.
 
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
@@ -20,6 +26,8 @@ const fromNode = (status: number, code: string, outcome?: string): NodeResponse 
 })
 
 const result: NodeResponse = { ...fromProxy(200), isOwn: true, body: { result: 1 } }
+
+// The second argument says whether the request may have been applied.
 const refused = new NoResponse('', false)
 const reset = new NoResponse('', true)
 const silent = new Silence('', true)
@@ -214,7 +222,7 @@ const rows: Readonly<Record<string, readonly [Scenario, ...Step[]]>> = {
   ],
 }
 
-function describe(decision: Decision): string {
+function formatDecision(decision: Decision): string {
   const { outcome, route } = decision.state
   switch (decision.action) {
     case 'return':
@@ -253,7 +261,7 @@ function runScenario(scenario: Scenario, steps: readonly Step[]): string[] {
     }
 
     state = decision.state
-    return describe(decision)
+    return formatDecision(decision)
   })
 }
 

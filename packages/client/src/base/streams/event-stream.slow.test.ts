@@ -68,6 +68,7 @@ test('a client whose stream was open keeps reconnecting, however long its node i
   })
   const events = followRoot(nodes, new AbortController().signal)
 
+  // Each event is named after its request, and requests 2 and 3 failed.
   equal([(await events.next()).value?.event, (await events.next()).value?.event], ['1', '4'])
 
   nodes.close()
@@ -158,6 +159,7 @@ test('other nodes are tried only if a rejection may be specific to one node', as
       )
   }
 
+  // `superseded` reaches the caller, whereas `too-old` makes the client ask the second node.
   equal([await firstEventAfter('superseded'), await firstEventAfter('too-old')], ['superseded', 'resumed'])
 
   nodes.close()
@@ -186,6 +188,7 @@ test('while no node has a majority, streams are reopened with a growing backoff'
 
   for await (const _ of follow(nodes, root)) if (timesMs.push(performance.now()) === 3) break
 
+  // The backoff doubles from 200 to 400 ms, and jitter shortens it by at most a quarter.
   ok(Number(timesMs[2]) - Number(timesMs[1]) > 280)
 
   nodes.close()

@@ -18,6 +18,8 @@ test('a slow caller receives the last item of each key, and then the error of th
   }
 
   is(await read().catch((reason) => reason), 'broken')
+
+  // While the caller was busy with a0, a4 replaced a2 and took over its place in the queue.
   equal(received, ['a0', 'b1', 'a4', 'c3'])
 })
 
@@ -35,6 +37,8 @@ test('the source is paused while the buffer is full', async () => {
   is((await items.next()).value?.key, '0')
 
   for (let turns = 0; turns < 100; turns++) await turn()
+
+  // The caller has read one item, and the buffer holds 10,000.
   ok(count <= 10_001, `${count}`)
 
   let received = 1
@@ -53,6 +57,7 @@ test('an unread item is replaced even while the buffer is full', async () => {
     received.push(item)
   }
 
+  // The caller gets the first item immediately, and then one item for each of the 10,000 keys.
   is(received.length, 10_001)
 })
 

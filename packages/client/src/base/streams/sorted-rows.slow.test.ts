@@ -9,6 +9,7 @@ test('after random changes, every earlier snapshot still matches its sorted Map'
   const random = new Random(1)
   const history = [{ rows: SortedRows.empty, model: new Map<string, unknown>() }]
 
+  // The loop also visits the snapshots that it appends. A change to `undefined` deletes the row.
   for (const { rows, model } of history) {
     if (history.length === 500) break
 

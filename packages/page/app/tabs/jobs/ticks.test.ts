@@ -6,6 +6,7 @@ test('the ticks of a week are at midnight, even if daylight saving time ends dur
   process.env['TZ'] = 'Europe/Berlin'
   const from = Date.parse('2027-10-28T10:00:00Z')
 
+  // The Swedish locale formats times as YYYY-MM-DD hh:mm:ss.
   const ticks = listTicks(from, from + 7 * 86_400_000).map((ms) => new Date(ms).toLocaleString('sv'))
 
   equal(

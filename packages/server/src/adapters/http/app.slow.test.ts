@@ -111,6 +111,8 @@ test('an invalid or oversized body is rejected', async ({ group }) => {
 
   for (const payload of ['', '{', '[]', '{"by":"1"}']) equal(await send(payload), [400, 'bad-request'])
   equal(await send('by=1', 'application/x-www-form-urlencoded'), [415, 'bad-request'])
+
+  // This is one byte more than the limit of 64 KiB.
   equal(await send(' '.repeat(65_537)), [413, 'body-too-large'])
 })
 
@@ -194,6 +196,7 @@ test('long polls and streams each have a per-client limit', async ({ group }) =>
     [429, 'too-many-streams'],
   )
 
+  // Closing the streams frees their slots as soon as the node notices it.
   for (const { body } of streams) await body?.cancel()
   for (let retry = await fetch(url); ; retry = await fetch(url)) {
     await retry.body?.cancel()
@@ -211,6 +214,7 @@ test('streams queued behind another response are released when their connection 
   await once(socket, 'data')
   socket.destroy()
 
+  // The limit is two streams, so both new streams open only if both old ones were released.
   let statuses = ''
   await waitUntil(async () => {
     const streams = [await fetch(url), await fetch(url)]
@@ -237,6 +241,7 @@ test('metrics describe the replica and the requests', async ({ group }) => {
 test('while the ring stalls, reads succeed, but /healthz and /time wait', async ({ group }) => {
   const { app } = group.node(2)
 
+  // An aborted ring change stalls the ring until the next one completes.
   group.network.reform([1, 2, 3], { aborted: true })
   const statuses: number[] = []
   const probes = ['/healthz', '/queries/admin/time'].map(async (url) =>

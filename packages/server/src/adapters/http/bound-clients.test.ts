@@ -34,6 +34,7 @@ const longBytes = callMemoryBytesMax / 4
 const longText = `a${'😀'.repeat(partLength)}`
 
 const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
+  // Responds with the URL, the body, and the number of other `/echo` handlers that were running.
   app.all('/echo', allow(null), async ({ body = '', url }) => {
     const others = running++
     await turn()
@@ -41,6 +42,7 @@ const routes = (app: Routes, { node }: RouteHost<typeof counter>): void => {
     return `[${url} ${body} ${others}]`
   })
 
+  // Blocks for longer than a turn's budget, and responds with the number of the turn in which it ran.
   app.get('/costly', allow(null), () =>
     node.read(() => {
       costlyReads += 1
@@ -109,6 +111,7 @@ test('requests behind an unread response are not even parsed', async () => {
 })
 
 test('a connection stays usable after many responses that Node.js generates itself', async () => {
+  // Node.js responds to an unknown `Expect` header with 417, without calling a route.
   const responses = await text(
     send(formatGet('/echo', 'expect: more\r\n').repeat(500) + formatGet('/echo', closeHeader)),
   )

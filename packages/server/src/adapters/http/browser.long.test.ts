@@ -104,6 +104,8 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
       change: ['a', 'undefined'],
       size: 0,
     })
+
+    // `count` was called twice, and the first call was retried once.
     equal(sent, 3)
   } finally {
     await browser.close()

@@ -9,8 +9,8 @@ type Headers = Readonly<Record<string, string>>
 
 const urls = ['http://10.0.0.1:8080', 'https://node2.example:8443', 'http://127.0.0.1:8081']
 
-const isDenied = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
-  findForeignPageDenial({ method, headers, socket: {} }, { hosts, urls: () => urls }) !== null
+const isDenied = (headers: Headers, allowedHosts: readonly string[] = [], method = 'POST'): boolean =>
+  findForeignPageDenial({ method, headers, socket: {} }, { hosts: allowedHosts, urls: () => urls }) !== null
 
 test("an unknown host name is denied, but IP addresses and this host's names are allowed", () => {
   for (const host of [
@@ -34,7 +34,7 @@ test("an unknown host name is denied, but IP addresses and this host's names are
 test('a cross-origin page is denied, with and without Sec-Fetch-Site', () => {
   const host = '10.0.0.1:8080'
 
-  for (const [headers, expected] of [
+  for (const [headers, shouldDeny] of [
     [{ 'sec-fetch-site': 'cross-site' }, true],
     // For browsers, another port on the same host is the same site, but another origin.
     [{ 'sec-fetch-site': 'same-site', origin: 'http://10.0.0.1:3000' }, true],
@@ -47,7 +47,7 @@ test('a cross-origin page is denied, with and without Sec-Fetch-Site', () => {
     [{ 'sec-fetch-site': 'none' }, false],
     [{}, false],
   ] as const) {
-    is(isDenied({ host, ...headers }), expected, JSON.stringify(headers))
+    is(isDenied({ host, ...headers }), shouldDeny, JSON.stringify(headers))
   }
 
   is(isDenied({ host, origin: 'http://proxy.example' }, ['proxy.example']), false)
@@ -56,7 +56,7 @@ test('a cross-origin page is denied, with and without Sec-Fetch-Site', () => {
 test('a request may come from the page of any node, and may use the host name of any node', () => {
   const host = '10.0.0.3:8080'
 
-  for (const [origin, expected] of [
+  for (const [origin, shouldDeny] of [
     ['http://10.0.0.1:8080', false],
     ['https://node2.example:8443', false],
     ['http://localhost:8081', false],
@@ -65,7 +65,7 @@ test('a request may come from the page of any node, and may use the host name of
     ['http://10.0.0.1:8081', true],
   ] as const) {
     for (const site of [{}, { 'sec-fetch-site': 'cross-site' }]) {
-      is(isDenied({ host, origin, ...site }), expected, origin)
+      is(isDenied({ host, origin, ...site }), shouldDeny, origin)
     }
   }
 

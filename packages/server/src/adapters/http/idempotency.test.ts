@@ -15,6 +15,7 @@ test.before(async (context) => {
 
 test.after(({ group }) => group.close())
 
+/** Returns the counter's new value, or the status, code and outcome of the error. */
 async function add(group: CounterGroup, nodeid: number, by: number, headers: object, token = 'ann') {
   const response = await group.node(nodeid).app.inject({
     method: 'POST',
@@ -37,12 +38,15 @@ test('a retry gets the first outcome on any node, and keys are scoped to their c
   is(await add(group, 1, 5, keyA, 'bob'), 10)
   equal(await add(group, 2, 6, keyA), [422, 'key-reused', 'unknown'])
 
+  // The counter's limit is 1,000. The retry gets the same rejection, although 995 would fit by then.
   equal(await add(group, 1, 995, keyB), [507, 'too-high', 'unapplied'])
   is(await add(group, 1, -10, {}), 0)
   equal(await add(group, 3, 995, keyB), [507, 'too-high', 'unapplied'])
 })
 
-test('a deadline is in cluster time, and requires a key', async ({ group }) => {
+test('a deadline is in cluster time and requires a key, and invalid deadlines and keys are rejected', async ({
+  group,
+}) => {
   const headers = { authorization: 'Bearer ann' }
   const { nowMs } = (await group.node(2).app.inject({ url: '/queries/admin/time', headers })).json().result
   const addWithDeadline = (deadline: unknown) =>

@@ -67,6 +67,7 @@ test('every server in the packages listens exclusively', () => {
       ),
     )
 
+  // Guards against a pattern that no longer finds the calls.
   ok(calls.length >= 4)
   equal(
     calls.filter((call) => !call.includes('exclusive: true')),
@@ -74,6 +75,7 @@ test('every server in the packages listens exclusively', () => {
   )
 })
 
+// Node.js 20 has a bug: after a `stat` of a socket, the next `require` of a linked package fails.
 test('symbolic links still resolve after a socket file was created or deleted', async () => {
   const folder = realpathSync(temporaryFolder('links'))
   const require = createRequire(import.meta.url)

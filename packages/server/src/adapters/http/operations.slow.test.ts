@@ -111,6 +111,7 @@ test('plain JSON supports the same types, and a result can be sent back unchange
 test('each route needs its role, and other commands are not exposed', async (context) => {
   const fetchStatus = async (url: string, token: string) => (await post(context, url, '', { token })).status
 
+  // The roles are reader, client and operator.
   equal(await Promise.all(roles.map((role) => fetchStatus('/commands/clear', role))), [403, 403, 200])
   equal([await fetchStatus('/commands/count', 'reader'), await fetchStatus('/events', 'reader')], [403, 403])
   equal(
@@ -202,7 +203,9 @@ test('an input that cannot be sent fails in the client, and a result that cannot
   is((await expectFailure(client.query.table())).code, 'bad-result')
 })
 
-test('the OpenAPI document has the schemas of inputs, and the codes of rejections', async ({ group }) => {
+test('the OpenAPI document has the input schemas, headers, rejection codes and methods of operations', async ({
+  group,
+}) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
   const { requestBody, parameters, responses } = paths['/commands/echo'].post
   const { properties } = requestBody.content['application/json'].schema

@@ -86,14 +86,18 @@ test('a delegation has only the permissions that root has given it, and only its
       .statusCode
   }
 
+  // 'secret' is an operator's token, but only the socket may create a delegation.
   is(await fetchStatus('secret', delegate, { sha256, role: 'operator' }), 403)
 
   await send(context, 'POST', delegate, { sha256, role: 'reader' })
+
+  // The holder can renew the delegation, but remains a reader although it asks for a higher role.
   is(await fetchStatus('delegated', delegate, { sha256, role: 'operator' }), 200)
   is(await fetchStatus('delegated', '/queries/admin/status'), 200)
   is(await fetchStatus('delegated', '/queries/admin/identities'), 403)
   is(await fetchStatus('delegated', delegate, { sha256: hashToken('other'), role: 'reader' }), 403)
 
+  // Only the holder can revoke it, and nobody can renew it afterwards.
   is(await fetchStatus('secret', endDelegation, { sha256 }), 403)
   is(await fetchStatus('delegated', endDelegation, { sha256 }), 200)
   is(await fetchStatus('delegated', delegate, { sha256 }), 401)
@@ -155,6 +159,7 @@ test('a forced node continues with its state after its majority is lost for good
   const rejected = await send(context, 'POST', '/commands/admin/force', {})
   is(rejected.status, 409)
 
+  // The rejection suggests an order that works. The value 5 was written by the first test.
   const { order } = errorOf(rejected).details
   is((await send(context, 'POST', '/commands/admin/force', order as object)).status, 200)
   equal(resultOf(await send(context, 'GET', '/value')), { value: 5 })

@@ -79,6 +79,7 @@ const halfHello = Buffer.from([0x16, 3, 1, 0x10, 0, 1])
 test('one port serves TLS and plain text, even after clients send garbage or vanish', async () => {
   await using server = await openPort()
 
+  // A TLS handshake starts with the byte 0x16.
   for (const bytes of ['', '\x16', '\x16\x03\x01\x00\x04junk', '\0\0\0']) {
     for (const closeMethod of ['end', 'resetAndDestroy'] as const) {
       const socket = await server.connect()
@@ -125,6 +126,7 @@ test('a host with many unfinished connections loses its oldest, and other hosts 
     closed.push(untilClosed(socket))
   }
 
+  // There are 11 connections and room for 4, which leaves the bystander and the 3 newest of the flood.
   await Promise.all(closed.slice(0, 7))
 
   is(await request(await shakeHands(bystander)), 'secure')
@@ -132,12 +134,14 @@ test('a host with many unfinished connections loses its oldest, and other hosts 
 })
 
 test("connections cannot exhaust the process's file descriptors", async () => {
+  // With `--dev`, three nodes share the descriptors of one process.
   is(3 * readPortLimits().connectionsMax < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
 
   await using server = await openPort({ connectionsMax: 2 })
   const secure = await requestKeepAlive(await shakeHands(await server.connect()), '/admit')
   const silent = await server.connect()
 
+  // The third connection exceeds the limit.
   await untilClosed(await server.connect())
   equal([await request(secure), await request(silent)], ['secure', 'plain'])
 })

@@ -37,6 +37,7 @@ const empty = write('empty', '')
 
 /** Pairs that neither a client nor a server can use. */
 const broken: readonly TlsPaths[] = [
+  // Each certificate with the key of every other pair.
   ...good.flatMap(({ cert }) => good.filter((pair) => pair.cert !== cert).map(({ key }) => ({ cert, key }))),
   { ...ecdsa, cert: empty },
   { ...ecdsa, key: empty },
@@ -73,6 +74,7 @@ test('a node rejects an unusable pair at startup, and keeps the old pair on relo
 test('a certificate outside its validity period is rejected on reload, but does not prevent startup', () => {
   const { now } = Date
   try {
+    // The certificate is valid for 30 days from now.
     for (const days of [-1, 31]) {
       Date.now = () => now() + days * 86_400_000
       const tls = new Tls(ecdsa)

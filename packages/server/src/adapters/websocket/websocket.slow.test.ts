@@ -26,7 +26,10 @@ const machine = defineMachine({
 })
 const define = operationsOf<typeof machine>()
 const defaults = { role: 'reader', input: z.void(), result: z.unknown() } as const
+
+/** Each running `gated` query adds a function here, and returns when that function is called. */
 const gates: (() => void)[] = []
+
 const seen = { items: 0, streams: 0 }
 
 function openGates(): void {
@@ -76,6 +79,8 @@ test.before(async () => {
 test.after.each(openGates)
 test.after(() => group.close())
 
+// Access and protocol errors
+
 test('a foreign page cannot connect, and a foreign host name requires a token', async () => {
   for (const origin of ['http://evil.example', 'null', 'http://127.0.0.1:1']) {
     match(await RawSocket.open(group.url(1), { origin }).then(String, String), '403')
@@ -123,11 +128,13 @@ test('a revoked or expired token loses its long polls and streams, and other tok
     if (expiresAtMs === null) await secure.node(2).service.identities.revoke('ann')
     await ended
 
-    // On a slow host, the token may expire before the call arrives.
+    // Status 0 means that the call was closed without a response. On a slow host, the token may expire before
+    // the call arrives, which gives 401.
     ok([0, 401].includes((await waiting)[0]))
     is((await socket.call('/commands/add', { token }))[0], 401)
   }
 
+  // Bob's stream is still open, and none of Ann's streams or long polls is left.
   equal([kept.body.writable, seen.streams, await countPolls(secure.node(1))], [true, 0, 0])
 })
 
@@ -143,6 +150,8 @@ test('a protocol violation closes the connection, but an invalid call does not',
     '["token",5]',
   ]
 
+  // The last three exceed the limits of 256 messages per frame, 16 KiB per message head and 128 KiB per
+  // frame. The byte 0x1e separates messages.
   for (const frame of [
     ...frames,
     Array(257).fill('["ping"]').join('\x1e'),
@@ -151,6 +160,8 @@ test('a protocol violation closes the connection, but an invalid call does not',
   ]) {
     using socket = await RawSocket.open(group.url(1))
     socket.webSocket.send(frame)
+
+    // The close codes are 1009 (message too big) and 1008 (policy violation).
     is(await socket.closed, frame.length > 128 * 1024 ? 1009 : 1008, frame.slice(0, 50))
   }
 
@@ -171,11 +182,15 @@ test('a protocol violation closes the connection, but an invalid call does not',
   is((await socket.call('/metrics'))[0], 404)
 })
 
+// Flow control and budgets
+
 test('a short response overtakes a long one, which has only one window in flight', async () => {
   using socket = await RawSocket.open(group.url(1), { autoPong: false })
   const pings: Buffer[] = []
   socket.webSocket.on('ping', (data) => pings.push(data))
 
+  // The node pings after every 64 KiB. Without a pong, it stops when the window of 256 KiB is full, which
+  // takes 4 pings and about 16 parts.
   const long = socket.call('/queries/text', { body: '5000000' })
   await waitUntil(() => pings.length >= 4)
   for (let round = 0; round < 20; round++) is((await socket.call('/commands/add'))[0], 200)
@@ -239,6 +254,7 @@ test('calls over the budget wait, even after cancellations, while another client
   await waitUntil(() => gates.length > 1_900)
   await Promise.all([other.submit.add(), other.submit.add(), sleep(200)])
 
+  // The cancelled handlers are still running, so they count toward the budget (see `callMemoryBytesMax`).
   const running = gates.length
   ok(running <= 2_048, `${running}`)
 
@@ -303,6 +319,8 @@ test('health checks and unknown tokens cannot exhaust the pending reads', async 
     mock.restoreAll()
 
     equal(new Set(responses.map(({ statusCode }) => statusCode)), new Set([request.headers ? 401 : 200]))
+
+    // At most 16 shared reads are in flight, however many requests wait for them.
     ok(readsMax > 0 && readsMax <= 20, `${request.url}: ${readsMax}`)
   }
 })
@@ -315,6 +333,7 @@ test('a waiting call retains only its own message, not the whole frame', async (
   using socket = await RawSocket.open(group.url(1))
   const before = measureHeap()
 
+  // Each frame has a short call, followed by a ping with 120 kB of padding.
   for (let id = 1; id <= 400; id++) {
     socket.webSocket.send(
       `["call",${id},"/queries/neverFor",{"holdMs":50000}]\n"${'x'.repeat(20)}"\x1e["ping"]\n${'x'.repeat(120_000)}`,
@@ -338,6 +357,8 @@ test('a client that keeps reading gets many long responses without a retry', asy
   equal(new Set(await Promise.all(calls)), new Set([200]))
 })
 
+// Closing connections
+
 test('on shutdown, a node notifies its clients, completes their calls, and then closes', async () => {
   await using stopping = await openGroup()
   using socket = await RawSocket.open(stopping.url(1))
@@ -353,6 +374,8 @@ test('on shutdown, a node notifies its clients, completes their calls, and then 
     [200, '{}'],
     [200, '{"result":false}'],
   ])
+
+  // Close code 1001 means "going away".
   is(await socket.closed, 1001)
 
   await closed

@@ -14,26 +14,26 @@ const record: HistoryRecord = {
   outcome: { status: 'done', result: 2 },
 }
 
-const entry = (index: number, count: number): HistoryEntry => ({
+const entry = (index: number, recordCount: number): HistoryEntry => ({
   index,
   timeMs: 0,
   timeOfDayMs: 0,
   state: {},
   events: [],
-  records: Array.from({ length: count }, () => record),
+  records: Array.from({ length: recordCount }, () => record),
 })
 
 /** Creates a feed, with an `apply` function that delivers the next batch to it. */
 function createFeed() {
   let listener: ((batch: HistoryBatch) => unknown) | null = null
-  const follow = (next: typeof listener) => {
-    listener = next
+  const followHistory = (newListener: typeof listener) => {
+    listener = newListener
     return () => {
       listener = null
     }
   }
 
-  const feed = new LogFeed(() => ({ follow }) as unknown as History<unknown>)
+  const feed = new LogFeed(() => ({ follow: followHistory }) as unknown as History<unknown>)
   const apply = (entries: readonly HistoryEntry[], { missed = 0, restarted = false } = {}) =>
     void listener?.({ entries, missed, restarted })
   return { feed, apply, isFollowing: () => listener !== null }
@@ -76,6 +76,8 @@ test('each reader receives the newest batch, and learns how many entries it has 
 
   apply([entry(8, 1)], { missed: 4 })
   equal(summarize(fast.next()), [[8], 4, false])
+
+  // The slow reader also missed entry 3, in addition to entries 4 to 7.
   equal(summarize(slow.next()), [[8], 5, false])
 
   apply([entry(1, 1)], { restarted: true })
@@ -84,8 +86,11 @@ test('each reader receives the newest batch, and learns how many entries it has 
 
   apply([entry(3, 1)])
   equal(summarize(slow.next()), [[3], 0, false])
+
+  // The fast reader was woken once for each batch.
   is(woken, 6)
 
+  // The feed follows the history until its last reader has left.
   fast.close()
   is(isFollowing(), true)
 
@@ -99,6 +104,7 @@ test('readers receive only the newest entries of a long batch, each with all its
 
   apply([entry(1, 40), entry(2, 40), entry(3, 40)])
 
+  // An update takes no further entry once it has 50 records, so entry 1 counts as missed.
   equal(summarize(reader.next()), [[3, 2], 1, false])
 })
 

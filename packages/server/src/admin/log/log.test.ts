@@ -81,6 +81,8 @@ test('the log lists the newest records first, with their inputs and results', as
     ['totals', 'add', 5, 'done', 5, 1, last, 2],
   )
   equal([second?.input, second?.detail], [{ name: 'b', text: 'second b' }, null])
+
+  // The input of 10,000 characters was truncated to 2,000.
   ok(JSON.stringify(long).length < 3_000)
   equal(
     [rejected?.outcome, rejected?.detail],
@@ -100,6 +102,7 @@ test('the log is returned in pages of complete entries, back to the first one', 
 
   equal(paged, all)
 
+  // The newest entry has three records, which stay together despite the limit.
   const { records } = await queryAdmin(context, 'log', { limit: 1 })
   is(records.length, 3)
 })
@@ -197,6 +200,7 @@ test('each change of a value is found, with the commands that may have caused it
   equal((await queryAdmin(context, 'logChanges', { path, limit: 1 })).changes, [changes[0]])
   equal((await queryAdmin(context, 'logChanges', { path, before: changes[0].index })).changes, [changes[1]])
 
+  // The sum changed once, and all three commands of that entry are listed as possible causes.
   const sums = await queryAdmin(context, 'logChanges', { path: ['totals', 'sum'] })
   equal([sums.changes.length, sums.changes[0].records.length], [1, 3])
 })
@@ -219,6 +223,8 @@ test('long changes are split across pages', async (context) => {
   }
 
   equal(found, ['5', '4', '3', '2', '1', '0'])
+
+  // A page is cut off after 500,000 characters, and a change has 60,000 each in `before` and `after`.
   equal(pages, [5, 1])
 })
 

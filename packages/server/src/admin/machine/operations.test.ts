@@ -67,7 +67,7 @@ const queryAdmin = ({ group }: Context, name: string, payload?: object, token?: 
 const list = async <Item>(context: Context, name: string, input: object): Promise<MachineList<Item>> =>
   (await queryAdmin(context, name, { service: 'library', ...input })).json().result
 
-test('each service lists its fields, and each field has a value', async (context) => {
+test('each service lists its fields, each field has a value, and unknown names return 404', async (context) => {
   equal((await queryAdmin(context, 'machine')).json().result.services[0].fields, [
     { name: 'books', rows: 3, indexes: ['author', 'year'] },
     { name: 'openedAt', rows: null, indexes: [] },
@@ -121,6 +121,8 @@ test('timers are listed in firing order, and the list is truncated if their inpu
   }
 
   const large = await list<TimerInfo>(context, 'timers', { search: 'big' })
+
+  // A search stops after decoding 1 MB, which takes 17 of these inputs. The response truncates each input.
   equal([large.items.length, large.isCut, JSON.stringify(large).length < 50_000], [17, true, true])
 })
 

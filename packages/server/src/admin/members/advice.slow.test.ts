@@ -57,7 +57,7 @@ async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void
 /**
  * Follows a node's advice until it works, without starting other nodes. Returns whether `force` was needed.
  */
-async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): Promise<boolean> {
+async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<string>): Promise<boolean> {
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)
   if (replica.status.primary) return false
@@ -65,16 +65,16 @@ async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): P
   const advice = describeFinding(explainOutage(replica.status))
 
   if (advice.includes('`pcs quorum unblock`')) {
-    seen.add('unblock')
+    advisedCommands.add('unblock')
     not.match(advice, 'quorate force')
     await fence(hosts, nodeid)
     await hosts.unblock(nodeid)
   } else if (advice.includes('`quorate fenced')) {
-    seen.add('fenced')
+    advisedCommands.add('fenced')
     not.match(advice, 'quorate force')
     await fence(hosts, nodeid)
   } else if (advice.includes('`quorate force')) {
-    seen.add('force')
+    advisedCommands.add('force')
     if (hosts.policy === 'votequorum') match(advice, /cannot know|newer data/)
     await expectNothingSafer(hosts, nodeid)
     await forceAsAdvised(replica, { missing: hosts.absent })
@@ -154,7 +154,7 @@ const histories: History[] = departures.flatMap((departure) =>
   ),
 )
 
-async function play(hosts: Hosts, history: History, seen: Set<string>): Promise<void> {
+async function play(hosts: Hosts, history: History, advisedCommands: Set<string>): Promise<void> {
   for (const nodeid of hosts.nodeids.slice(1)) await hosts[history.departure](nodeid)
   await settle(hosts, 1)
   if (history.isFenced) await fence(hosts, 1)
@@ -165,7 +165,7 @@ async function play(hosts: Hosts, history: History, seen: Set<string>): Promise<
   await settle(hosts, nodeid)
 
   if (history.ending !== 'they start') {
-    const wasForced = await continueAlone(hosts, nodeid, seen)
+    const wasForced = await continueAlone(hosts, nodeid, advisedCommands)
     if (!wasForced) is(await replica.read(({ value }) => value), hosts.confirmed)
     await hosts.write(nodeid)
   } else if (!replica.status.primary) {
@@ -193,12 +193,12 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
     const group = `${nodeids.length} hosts with ${policy}`
 
     test(`${group}: following the advice restores health after every history`, async () => {
-      const seen = new Set<string>()
+      const advisedCommands = new Set<string>()
 
       const failures = await Promise.all(
         histories.map(async (history) => {
           await using hosts = await Hosts.start(policy, nodeids)
-          return await play(hosts, history, seen).then(
+          return await play(hosts, history, advisedCommands).then(
             () => [],
             (error: Error) => `${JSON.stringify(history)}: ${error.message}`,
           )
@@ -206,7 +206,7 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
       )
 
       equal(failures.flat(), [])
-      equal([...seen].sort(), commands[policy])
+      equal([...advisedCommands].sort(), commands[policy])
     })
 
     test(`${group}: no order changes a healthy group without a confirmation`, async () => {

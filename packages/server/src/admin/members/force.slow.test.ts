@@ -93,6 +93,8 @@ test('an order is rejected while the group has a majority', async (context) => {
 
 test('an order that has taken effect succeeds, even if the group cannot commit yet', async ({ survivor }) => {
   const { status } = survivor
+
+  // In this stub and those below, a new `generation` tells `force` that its order has taken effect.
   const replica = {
     status,
     on: () => () => {},
@@ -235,7 +237,7 @@ const logTest = suite('quorum log')
 logTest('each change is logged as one line that says what is missing and what to do', async () => {
   const nodes = [1, 2]
   const network = new MemoryNetwork({ nodes })
-  const open = (nodeid: number) =>
+  const openVoter = (nodeid: number) =>
     openReplica({
       machine: counter,
       group: 'counter',
@@ -244,7 +246,7 @@ logTest('each change is logged as one line that says what is missing and what to
       timeouts: { noQuorumMs: 120_000 },
     })
 
-  const first = await open(1)
+  const first = await openVoter(1)
   const lines: string[] = []
   const expected = [
     /^Nothing can be committed here: the group has not started, .* Start node 2, or restart it if it already runs$/,
@@ -261,11 +263,12 @@ logTest('each change is logged as one line that says what is missing and what to
 
   logQuorum(first, (line) => lines.push(line))
   await untilLogged(1)
-  const second = await open(2)
+  const second = await openVoter(2)
   await untilLogged(2)
 
-  const late: string[] = []
-  const stopLate = logQuorum(first, (line) => late.push(line))
+  // A logger that starts late immediately logs the current state, and nothing after it is stopped.
+  const lateLines: string[] = []
+  const stopLate = logQuorum(first, (line) => lateLines.push(line))
   stopLate()
 
   network.partition([[1], [2]])
@@ -282,7 +285,7 @@ logTest('each change is logged as one line that says what is missing and what to
   await Promise.all([first.close(), second.close()])
   await untilLogged(5)
 
-  equal(late, [lines[1]])
+  equal(lateLines, [lines[1]])
 })
 
 logTest.run()

@@ -19,6 +19,8 @@ test('a node learns the voters of services on other hosts, and treats a silent h
   await using own = await open('own', 1, [1])
   await using second = await open('mail', 2, [2, 3])
   await using third = await open('mail', 3, [2, 3])
+
+  /** Lists the voters that each `mail` node reports: '2+3,2+3' means that both report voters 2 and 3. */
   const listVoters = () => `${own.service.otherGroups?.map(({ voters }) => voters.join('+'))}`
 
   await waitUntil(() => listVoters() === '2+3,2+3')
@@ -37,6 +39,7 @@ test('a node learns the voters of services on other hosts, and treats a silent h
   await third.close()
   await waitUntil(() => listVoters() === '2')
 
+  // Host 3 joins the channel for these reports, but never sends one.
   const silent = await network.node(3).join('quorate:groups', () => {})
   await waitUntil(() => listVoters() !== '2')
   is(own.service.otherGroups, null)

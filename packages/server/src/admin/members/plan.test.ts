@@ -6,7 +6,11 @@ import { planChange, type Situation, type VoterSettings, voterSettings } from '.
 
 const defaults = voterSettings.parse({})
 
-/** The kinds of nodes. The order of the nodes does not matter for the rules. */
+/**
+ * The kinds of nodes. All but `standby` are voters: `away` is absent, `gone` has been absent long enough to
+ * be replaced, and `unlisted` is missing from the node list. The order of the nodes does not matter for the
+ * rules.
+ */
 const kinds = ['working', 'away', 'gone', 'unlisted working', 'unlisted away', 'standby'] as const
 type Kind = (typeof kinds)[number]
 
@@ -90,6 +94,7 @@ test('no change loses the majority, exceeds the limit, or lowers fault tolerance
 test('the group settles on the documented voters', () => {
   const working = (count: number): Kind[] => Array(count).fill('working')
 
+  // Each case has the kinds of nodes 1, 2, and so on, the final voters, and any non-default settings.
   const cases: readonly (readonly [readonly Kind[], string, Partial<VoterSettings>?])[] = [
     [['working', 'standby', 'standby'], '1,2,3'],
     [[...working(4), 'standby', 'standby'], '1,2,3,4,5'],

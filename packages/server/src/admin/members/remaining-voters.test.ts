@@ -10,7 +10,8 @@ const reports = {
   stopping: { state: 'ready', drain: { until: 'restart', effects: [], isLeading: false } },
 } as const
 
-// Node 1 is about to stop. All nodes but node 2 are ready.
+// Node 1 is about to stop. All nodes but node 2 are ready. `next` is the new voter set during a change.
+// `away` is `undefined` if node 1 can be spared, and otherwise lists the unavailable voters.
 for (const [policy, nodeids, next, secondState, away] of [
   ['majority', [1, 2, 3], null, 'ready', undefined],
   ['majority', [1, 2, 3], null, 'drained', undefined],

@@ -23,7 +23,7 @@ async function sumSeries({ app }: Pick<OpenNode<typeof machine>, 'app'>, series:
     .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
 }
 
-test('a service restart changes the voter and epoch metrics, but only a partition changes the ring', async () => {
+test('a service restart changes the voter, epoch and transfer metrics, but only a partition changes the ring', async () => {
   await using group = await DevGroup.open(service, { log: null })
   const first = group.node(1)
   const rings = await sumSeries(first, 'ring_changes_total')
@@ -31,6 +31,8 @@ test('a service restart changes the voter and epoch metrics, but only a partitio
 
   await group.crash(3)
   await waitUntil(async () => (await sumSeries(first, 'voters_present')) === 2)
+
+  // The trailing space keeps the prefix from also matching `voters_present`.
   equal([await sumSeries(first, 'voters '), await sumSeries(first, 'voters_present')], [3, 2])
 
   await group.restart(3)

@@ -22,6 +22,7 @@ test('queries and watches can read settings, and a change wakes only the watches
   const client = connect<typeof service>([group.url(1)])
   const seen: number[] = []
 
+  // The loop runs once, and keeps the `value` watch open while the setting changes from its default to 7.
   for await (const _ of client.watch.value()) {
     const readsBefore = valueReads
 

@@ -49,6 +49,7 @@ for (const policy of ['majority', 'votequorum'] as const) {
     }
     await waitUntil(() => first.replica.status.members.length === 1)
 
+    // Node 1 is forced to continue alone, so node 2 archives its old data when it returns.
     const { generation } = first.replica.status
     first.replica.admin.force({ missing: [2], ...(policy === 'majority' && { voters: [1] }) })
     await waitUntil(() => first.replica.status.generation !== generation)

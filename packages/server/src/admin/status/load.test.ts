@@ -13,6 +13,7 @@ test('a sample counts the commands since the previous sample, and is 0 if the re
     [false, true, false, false],
   )
 
+  // Only ten minutes' worth of samples are kept.
   for (let count = 0; count < 1_000; count++) load.sample(10)
   is(load.samples.length, 600)
 })
@@ -26,6 +27,7 @@ test('latencies include failed commands, and remain visible for a few seconds', 
   const { p50 = 0, p99 = 0 } = load.latencyMs ?? {}
   ok(p50 > 0 && p99 >= p50)
 
+  // A sample without commands has no latency, but the last known latency is shown for ten samples.
   load.sample(0)
   equal([load.samples[1]?.p50, load.latencyMs], [null, { p50, p99 }])
 

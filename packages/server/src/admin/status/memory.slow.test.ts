@@ -38,6 +38,7 @@ test('a problem is reported before commands are rejected, and raising the limit 
   }
 
   try {
+    // The warning starts at 70 % of the limit.
     await replica.submit.add(70_000)
     await expectMetric('quorate_state_bytes 70')
     await expectMetric('code="memory-nearly-full"')
@@ -57,6 +58,8 @@ test('a problem is reported before commands are rejected, and raising the limit 
 
     replica.admin.tune({ limits: { stateBytesMax: 200_000 } })
     await add('second')
+
+    // The key 'first' keeps its rejection, although there is room now.
     match(await readRejection(), 'a retry needs a new one')
     await expectMetric('quorate_state_limit_bytes 200000')
   } finally {
@@ -92,6 +95,7 @@ test('a full idempotency key quota is reported, and does not block an unrestrict
   const untilReported = (code: string) =>
     waitUntil(async () => (await service.metrics.metrics()).includes(code))
 
+  // The keys may take a quarter of this limit, or 5 MB including their results. The warning starts at 90 %.
   replica.admin.tune({ limits: { stateBytesMax: 20e6 } })
   is(await echo('ann', 4_600_000), 200)
   await untilReported('idempotency-nearly-full')

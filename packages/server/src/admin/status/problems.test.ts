@@ -34,6 +34,7 @@ test('a lasting problem is recorded once when it starts, and once when it is res
   let names = ['a', 'brief']
   const { check, events } = trackProblems(() => names.map(failing))
 
+  // A problem is recorded only if two checks find it, so 'brief' causes no event.
   check()
   names = ['a']
   for (const _ of [1, 2, 3]) check()
@@ -70,6 +71,7 @@ test('many problems are counted, and a check that throws hides no others', () =>
     many,
   ).check()
 
+  // The list has the bug, the first 10 of the 25 problems, and a line that counts the rest.
   is(found.length, 12)
   match(`${found[0]} ${found.at(-1)}`, /a bug 15 more problems/)
 })
@@ -84,6 +86,8 @@ test('a flood of one event kind is bounded, and evicts no other kind', () => {
   }
 
   const [first, ...runs] = timeline.since(0)
+
+  // A kind is limited to 100 events, and a message to 1,000 characters plus an ellipsis.
   equal([first?.message, runs.length, runs.at(-1)?.id, runs[0]?.message.length], ['first', 100, 101, 1_001])
 })
 
@@ -103,17 +107,20 @@ test('only the last credential of an identity is reported, shortly before it exp
     return findExpiring({ name: 'shop', role: 'client', prefixes: null, credentials }).length
   }
 
+  // The warning covers the last quarter of the validity period, but at most 14 days.
   equal([countExpiring([80, 10]), countExpiring([6, 1])], [1, 1])
   equal(
     [
-      countExpiring([70, 20]),
-      countExpiring([1, 6]),
-      countExpiring([0.9, 0.01]),
-      countExpiring([90, -1]),
+      countExpiring([70, 20]), // More than 14 days are left.
+      countExpiring([1, 6]), // More than a quarter is left.
+      countExpiring([0.9, 0.01]), // A credential for a day or less is meant to expire.
+      countExpiring([90, -1]), // It has already expired.
       countExpiring(),
     ],
     [0, 0, 0, 0, 0],
   )
+
+  // Another credential of the identity lasts longer, or never expires.
   equal([countExpiring([80, 10], [1, 89]), countExpiring([1, null], [80, 10])], [0, 0])
 })
 
@@ -124,6 +131,8 @@ test('a check is cheap, no matter how many problems there are', () => {
   })
 
   match(`${check().at(-1)}`, /^At least 100 more problems/)
+
+  // The check lists 10 problems, counts another 100, and then stops.
   is(count, 110)
 })
 

@@ -142,12 +142,15 @@ test('an event from before the join reaches the other nodes', async () => {
 })
 
 test('a pause of this process does not count as a Corosync stall', async ({ reports }) => {
+  // Wait until the node has joined and has no undelivered report. The sleep then stands for the pause.
   await waitUntil(() => !(reports.view === null || reports.quietMs > 0))
   await sleep(100)
   is(reports.quietMs, 0)
 
   const startMs = performance.now()
   reports.send()
+
+  // The quiet time starts one report interval (1 s) before this report, regardless of the pause.
   ok(reports.quietMs <= 1_000 + (performance.now() - startMs))
 })
 

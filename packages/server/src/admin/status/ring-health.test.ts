@@ -69,6 +69,7 @@ class Host {
   }
 }
 
+// A ring counts as unstable after four new rings in quick succession.
 test('two disconnected hosts name each other and agree on which to stop, and the third points to both', async () => {
   match(await new Host(1).cutOff(3).formRings(4), /no link to node 3\..*stop Corosync on node 3 /)
   match(await new Host(3).cutOff(1).formRings(4), /no link to node 1\..*stop Corosync on node 3 /)
@@ -128,6 +129,7 @@ test('a link is a problem if it stays down, unless its host may be dead', async 
     return `${host.health.linkProblems.map(({ message }) => message)}`
   }
 
+  // A link may be down for five checks, which run once a second.
   is(await listAfter(5), '')
   match(await listAfter(6), /link 1 to node 3$/)
   is(await listAfter(60, { isStalled: true }), '')

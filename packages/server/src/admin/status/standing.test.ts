@@ -54,6 +54,7 @@ test('a node that otherwise works reports a slow disk, a hanging consumer and a 
 })
 
 test('a process is slow if most of its checks are late, and its disk is then not blamed', () => {
+  /** A process is slow if its median timer delay reaches 200 ms, and a disk if a write takes 500 ms. */
   const codesAfter = (delaysMs: readonly number[], writeMs: number): string[] => {
     const slowness = new SlownessMonitor()
     for (const delayMs of delaysMs) slowness.sample(delayMs)
@@ -85,10 +86,11 @@ const divergence = {
   isCritical: true,
 }
 
-/** Returns the standing of a group of three, as node 1 sees it. */
+/** Returns the standing of a group of three, as node 1 sees it. Node 3 is not in the Corosync ring. */
 function summarizeGroup(changes: readonly Partial<NodeReport>[], quietMs: number = 0, ring: object = {}) {
   const nodes = [1, 2, 3].map((node, index) => createReport(node, changes[index]))
   const timing = {
+    // A node that has applied fewer entries than this is lagging.
     appliedBefore: 90,
     quietMs,
     failureDetectionMs: 8_030,
@@ -158,7 +160,7 @@ test('a group reports its worst problem, and where it is', () => {
     [joins, 'catching-up'],
     [silent, 'silent'],
   ] as const) {
-    // Each problem is worse than the previous one.
+    // Node 2 gets this problem and node 3 the previous one, which is less severe.
     problems.unshift(problem)
     is(summarizeGroup([{}, problem, problems[1] ?? {}]).code, code)
   }
@@ -184,13 +186,14 @@ test('a missing direct connection is a problem only if it lasts, and the node is
   const monitor = new DirectChannelMonitor()
   const nodes = [createReport(1), createReport(2), createReport(3, { state: 'silent' })]
 
-  const check = (times: number, nodeids: number[]): string => {
-    for (let i = 0; i < times; i++) {
-      monitor.sample({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
+  const check = (sampleCount: number, unconnectedIds: number[]): string => {
+    for (let i = 0; i < sampleCount; i++) {
+      monitor.sample({ unconnected: unconnectedIds.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
     }
     return monitor.problems.map(({ message }) => message).join()
   }
 
+  // A connection may be missing for 15 samples in a row. The count starts over once it is back.
   is(check(15, [2, 3]), '')
   match(check(1, [2, 3]), /node 2,/)
   is(check(1, [3]), '')

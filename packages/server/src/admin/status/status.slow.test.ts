@@ -110,6 +110,8 @@ test('the load of each second is kept, and the status shows the load of the last
 
   const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }
   ok(p50 > 0 && p99 >= p50)
+
+  // Node 2 has no latency, because all commands were submitted through node 1.
   is(nodes[1]?.latencyMs, null)
 
   const samples: Sample[] = (await app.inject('/queries/admin/load')).json().result
@@ -139,6 +141,7 @@ test('the other nodes name a node with a slow disk, until it is fast again', asy
   const storage: Storage = {
     load: () => disk.load(),
     write(write, done) {
+      // A disk counts as slow if a write takes at least 500 ms.
       synced = Promise.all([synced, isSlow && sleep(600)]).then(() => disk.write(write, done))
     },
     close: () => synced.then(() => disk.close()),

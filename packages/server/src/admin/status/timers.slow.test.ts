@@ -14,6 +14,7 @@ const machine = defineMachine({
   effects: { send: { done: (state) => void state.sent++ } },
   timers: {
     send: (_state, _, ctx) => void ctx.start(ctx.id(), 'send'),
+    // Reschedules itself in the past, so that it is always late.
     lag: (_state, _, ctx) => ctx.schedule('lag', { afterMs: -5_000 }, 'lag'),
   },
   reducers: {
@@ -36,6 +37,8 @@ test('late and postponed timers are problems until the hints are followed', asyn
   try {
     const { submit } = replica.with({ caller: { name: 'user:ann', role: 'client' } })
 
+    // No node performs the effects yet, so they fill the users' share of `effectsMax`, and the last two
+    // timers are postponed.
     for (let count = 0; count < 6; count++) await submit.remind()
     await untilReported('timers-postponed')
     equal(replica.status.timers, { lateMs: 0, postponed: 2 })
@@ -62,6 +65,7 @@ test('timers that are only briefly late are not a problem', () => {
     return [...check()].length
   })
 
+  // Timers must be at least 2 s late for 2 s, which is true only at the sixth check.
   equal(counts, [0, 0, 0, 0, 0, 1, 0])
 })
 

@@ -138,6 +138,7 @@ test('only an unrestricted operator can manage TLS', async () => {
     )
   }
 
+  // The denied requests created no CA, so even the operator cannot get a certificate yet.
   match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-ca')
   match(
     await (await send('POST', '/commands/admin/issueCertificate', { identity: 'x', ...body })).text(),
@@ -233,7 +234,7 @@ test('only P-256 public keys are certified', async () => {
 
 test('no response or log line contains a private key, a token or a token hash', async () => {
   const { app, replica } = group.node(1)
-  const [, ...lines] = (findCa(replica) as Pair).key.trim().split('\n')
+  const [, ...caKeyLines] = (findCa(replica) as Pair).key.trim().split('\n')
   const paths = Object.keys(app.swagger().paths ?? {}).filter(
     (path) => !/^\/(watches|commands|backup)/.test(path),
   )
@@ -248,7 +249,7 @@ test('no response or log line contains a private key, a token or a token hash', 
   }
 
   ok(paths.includes('/queries/admin/log') && logged.includes('enableTls'))
-  for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)]) {
+  for (const secret of ['PRIVATE KEY', ...caKeyLines, operator, hashToken(operator)]) {
     not.match(outputs.join(), secret)
   }
 })
@@ -262,6 +263,8 @@ test('after the CA is replaced, clients need the new CA certificate, but keep th
 
   ca = await enable()
   await untilSecure(group.url(2), ca)
+
+  // A string is an error code, which means that the old CA no longer verifies the node.
   is(typeof (await fetchCertificate(group.url(2), oldCa)), 'string')
   is((await identify(pair))[0], 200)
 })
@@ -271,6 +274,7 @@ test('a late duplicate of enableTls or disableTls changes nothing', async () => 
   await using _ = { [Symbol.asyncDispose]: () => freshGroup.close() }
   const token = await freshGroup.createToken('root', { role: 'operator' })
 
+  /** Submits a command with an idempotency key, and returns whether TLS is enabled afterwards. */
   const submit = async (name: string, key: string): Promise<boolean> => {
     const headers = { authorization: `Bearer ${token}`, 'idempotency-key': key }
     is(
@@ -300,6 +304,7 @@ portTest.after.each(async () => {
   opened = []
 })
 
+/** Opens a node. Its URL `own` uses 127.0.0.1, whereas `outer` works only if the port is exposed. */
 async function open(options: Partial<NodeOptions> = {}, host?: string) {
   const defaults = {
     group: 'alone',
@@ -344,6 +349,8 @@ portTest('the port is exposed and advertised only while TLS is enabled', async (
   is(await fetchCertificate(outer, ''), 'ECONNREFUSED')
 
   const { ca, url } = await enable()
+
+  // `fetchCertificate` returns an object only if the handshake succeeds.
   equal([url, await advertised(), typeof (await fetchCertificate(outer, ca))], [outer, outer, 'object'])
 
   await send('POST', '/commands/admin/disableTls')
@@ -435,6 +442,7 @@ portTest(
     const { now } = Date
 
     try {
+      // The clock jumps a month ahead and then back. Each jump must yield a new certificate for 90 days.
       for (const days of [31, 0]) {
         Date.now = () => now() + days * 86_400_000
         const before = last.serialNumber

@@ -57,6 +57,7 @@ test('a bundle loads built-in modules, but no other external code', async () => 
     ${snippets.map((snippet) => attempt(snippet, 'planted') + attempt(snippet, 'os')).join('')}
     await new Function('return import("planted")')().catch(() => console.log('no import'))`)
 
+  // Each snippet must fail for the planted package, and succeed for the built-in `os`.
   equal(
     stdout.split('\n'),
     [...snippets.flatMap(() => ['MODULE_NOT_FOUND', 'loaded']), 'no import', ''],
@@ -76,6 +77,8 @@ test('a bundle fails if its module throws, or awaits a promise that never settle
   is(status, 1)
   match(stderr, 'No JWT_SECRET')
   match(stderr, '/etc/default/votes')
+
+  // Node.js exits with code 13 if a top-level `await` never settles.
   is((await buildAndRun('await new Promise(() => {})')).status, 13)
 })
 

@@ -45,6 +45,8 @@ async function run(...args: string[]) {
 
 test('a failing cleanup does not hide the first error', async () => {
   const { code, err } = await run('untidy')
+
+  // Exit code 2 belongs to the `UsageError`, whereas the cleanup's error would give 1.
   is(code, 2)
   match(err, 'too messy')
 })
@@ -124,7 +126,7 @@ async function runNested(...args: string[]) {
 }
 
 test('environment variables supply omitted options', async () => {
-  const run = async (environment: Record<string, string>, ...args: string[]): Promise<unknown> => {
+  const parseOptions = async (environment: Record<string, string>, ...args: string[]): Promise<unknown> => {
     Object.assign(process.env, environment)
 
     let received: unknown
@@ -142,14 +144,15 @@ test('environment variables supply omitted options', async () => {
     return received
   }
 
-  equal(await run({ QUORATE_TLS_KEY: 'a', QUORATE_WAIT: '0.5', QUORATE_INSECURE: 'true' }), {
+  equal(await parseOptions({ QUORATE_TLS_KEY: 'a', QUORATE_WAIT: '0.5', QUORATE_INSECURE: 'true' }), {
     tlsKey: 'a',
     wait: 500,
     insecure: true,
   })
-  equal(await run({ QUORATE_TLS_KEY: 'a' }, '--tls-key', 'b'), { tlsKey: 'b' })
-  for (const falseValue of ['false', '0', 'no', '']) equal(await run({ QUORATE_INSECURE: falseValue }), {})
-  equal(await run({ QUORATE_TLS_KEY: '' }), {})
+  equal(await parseOptions({ QUORATE_TLS_KEY: 'a' }, '--tls-key', 'b'), { tlsKey: 'b' })
+  for (const falseValue of ['false', '0', 'no', ''])
+    equal(await parseOptions({ QUORATE_INSECURE: falseValue }), {})
+  equal(await parseOptions({ QUORATE_TLS_KEY: '' }), {})
 })
 
 test.run()

@@ -81,7 +81,7 @@ test('messages in shared code do not hard-code a quorate command', () => {
     .filter((file) => /\.tsx?$/.test(file) && !file.includes('.test'))
   ok(files.length > 100)
 
-  // A constant would get the name before `serve` sets it.
+  // A top-level constant must not call `cliName()`, because it is evaluated before `serve` sets the name.
   const constant = /^(export )?const (?:(?!=>).|\n(?= ))*cliName\(\)/m
   const faulty = files.filter((file) => {
     const code = readFileSync(new URL(file, root), 'utf8').replaceAll(/^\s*(\/\/|\/?\*).*/gm, '')
@@ -103,6 +103,7 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   const { code, text } = await mail(['node', 'drain', '1', '--url', group.url(1)], v1, /Waiting for letter/)
   finish?.()
 
+  // The exit code is 128 plus the number of SIGINT.
   is(code, 130)
   match(text, /stays drained.*mail node resume 1/)
 })
@@ -124,6 +125,7 @@ test('a service can back itself up, and its advice without a majority mentions o
   await waitUntil(() => group.node(1).replica.status.obstacle !== null)
   match((await mail(['status', ...connection])).text, 'mail force --help')
 
+  // Run every command that connects to a node, with placeholders for its arguments.
   const outputs = await Promise.all(
     listPaths(tree).map(async (path) => {
       const command = path.reduce(
@@ -138,6 +140,8 @@ test('a service can back itself up, and its advice without a majority mentions o
     }),
   )
   ok(outputs.filter((output) => output.includes('majority')).length > 5)
+
+  // No advice may mention query parameters, HTTP headers, the replica's API or the `quorate` CLI.
   for (const output of outputs)
     not.match(output, /\?\w+=|Idempotency-Key|Authorization|replica\.\w|quorate /, output)
 })
@@ -173,10 +177,10 @@ test('check fails for each build that could not take over the data', async () =>
     [defineMachine({ ...definition, version: 1, name: 'other' }), 1, /belongs to the machine 'mail'/],
   ]
 
-  for (const [machine, expected, message] of cases) {
+  for (const [machine, expectedExitCode, message] of cases) {
     const { code, text } = await mail(['check', backup], machine)
     match(text, message, text)
-    is(code, expected, text)
+    is(code, expectedExitCode, text)
   }
 })
 

@@ -3,6 +3,7 @@ import { equal } from 'uvu/assert'
 import { interleaveUrls } from './failover.ts'
 
 test('one of the first two URLs survives any dead host or link, and no URL is left out', () => {
+  /** Names each URL after its node and link, so that 'b1' is link 1 of node b. */
   const createUrls = (node: string, links: number): string[] =>
     Array.from({ length: links }, (_, link) => `${node}${link}`)
 

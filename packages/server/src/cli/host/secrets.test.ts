@@ -58,6 +58,8 @@ test('a file is exposed only if all users can reach and open it', () => {
   symlinkSync('/etc/passwd', link)
 
   const paths = ['/etc/passwd', link, '/etc/shadow', write('closed/key', 0o644), join(folder, 'missing')]
+
+  // Only /etc/passwd and the link to it are exposed. The key is readable, but its folder is private.
   equal(paths.map(isExposed), [true, true, false, false, false])
 })
 

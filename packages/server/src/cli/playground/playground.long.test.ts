@@ -114,6 +114,8 @@ test('an entry is delivered to all nodes at the same position, and committed lat
 
 test('the state survives a crash of all nodes, and a second disk cannot be wiped', async () => {
   const before = (await (await fetch(`${urls[0]}/value`)).json()) as { value: number }
+
+  // The previous test raised the counter.
   ok(before.value > 0)
 
   await act('wipe', 3)

@@ -6,6 +6,8 @@ import { TurnCache } from './turn-cache.ts'
 test('a result is shared only for a frozen key, the same variant and the same turn', async () => {
   const cache = new TurnCache<number>()
   let count = 0
+
+  /** Each cache miss returns the next number, so a repeated number is a hit. */
   const get = (key: object, variant: string): number => cache.get(key, variant, () => ++count)
   const frozen = Object.freeze({})
   const mutable = {}

@@ -40,7 +40,7 @@ function openWithEmitter(node: StreamOptions) {
   return { stream, received, emit }
 }
 
-for (const [title, others, padding, expected] of [
+for (const [title, otherStreamCount, padding, expected] of [
   ['on an idle node, each event is sent immediately', 0, '', ['a', 'b', 'c', 'd']],
   ['if many streams write, events are sent together', 100, '', ['a', 'bcd']],
   ['after a long write, events are sent together', 0, ' '.repeat(100_000), ['a', 'bcd']],
@@ -57,7 +57,7 @@ for (const [title, others, padding, expected] of [
     }
 
     const node = createNode()
-    const streams = Array.from({ length: others + 1 }, () => openWithEmitter(node))
+    const streams = Array.from({ length: otherStreamCount + 1 }, () => openWithEmitter(node))
     await advance(50)
 
     for (const text of [`a${padding}`, ...'bcd']) {
@@ -65,10 +65,12 @@ for (const [title, others, padding, expected] of [
       await advance(1)
     }
 
+    // Together with the 4 ms above, this covers the longest possible pause of 50 ms.
     await advance(46)
     mock.reset()
     for (const { stream } of streams) stream.destroy()
 
+    // A stream starts with the comment ':'.
     equal(
       streams.at(-1)?.received.map((text) => text.trim()),
       [':', ...expected],
@@ -103,6 +105,8 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
 
   stream.resume()
   await turn()
+
+  // The first heartbeat is due after 5 s.
   mock.timers.tick(4_990)
 
   // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then

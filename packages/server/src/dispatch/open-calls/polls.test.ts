@@ -10,13 +10,16 @@ import { holdPoll } from './polls.ts'
 const identity = { name: 'ann', role: 'client', prefixes: null, isProven: true } as const
 const peer = { identity, isClosed: false, onClose: () => () => {} }
 
+const withMajority = true
+const withoutMajority = false
+
 function createNode(hasMajority: boolean, deadlineMs = defaultHttpLimits.deadlineMs) {
   const limits = () => ({ ...defaultHttpLimits, deadlineMs })
   return { limits, openCalls: new OpenCalls(limits), majority: { isPresent: hasMajority } }
 }
 
 test("a command's outcome is unknown if the majority is lost during its long poll", async () => {
-  const node = createNode(true)
+  const node = createNode(withMajority)
   const outcomes = (['queries', 'commands'] as const).map((kind) =>
     holdPoll(node, peer, kind, 60_000, (signal) => once(signal, 'abort')).catch(
       ({ outcome }: QuorateError) => outcome,
@@ -29,7 +32,7 @@ test("a command's outcome is unknown if the majority is lost during its long pol
 })
 
 test('a long poll that expires without a majority responds when the majority is back', async () => {
-  const node = createNode(false)
+  const node = createNode(withoutMajority)
   const response = holdPoll(node, peer, 'commands', 1, async (signal) => {
     await once(signal, 'abort')
     return 'waiting'
@@ -42,7 +45,7 @@ test('a long poll that expires without a majority responds when the majority is 
 })
 
 test('an expired long poll fails if the majority does not return', async () => {
-  const node = createNode(false, 60)
+  const node = createNode(withoutMajority, 60)
 
   const response = holdPoll(node, peer, 'queries', 1, (signal) => once(signal, 'abort'))
 
@@ -52,7 +55,7 @@ test('an expired long poll fails if the majority does not return', async () => {
 test('a long poll does not respond from the empty state of a replica that starts over', async () => {
   const handlers = [async () => 'free', () => Promise.reject(new Rejection('session-ended'))]
   for (const handle of handlers) {
-    const node = createNode(false)
+    const node = createNode(withoutMajority)
     const response = holdPoll(node, peer, 'queries', 60_000, async (signal) => {
       await once(signal, 'abort')
       return handle()

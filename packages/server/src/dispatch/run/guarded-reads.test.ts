@@ -55,6 +55,7 @@ test('a function that only reruns on state changes fails if it reads the clock',
     match(await call().then(String, ({ code, message }) => `${code} ${message}`), /^query-failed .*Date\.now/)
   }
 
+  // A plain query and a hand-written feed may read the clock.
   is(await client.query.once(), false)
   is((await client.watch.feed().next()).value, false)
 })

@@ -6,6 +6,7 @@ import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup } from '../../node/dev-group.ts'
 import { defineService } from '../../service/define-service.ts'
 
+/** Blocks the thread for just over a second, which is the threshold for a slow query. */
 const block = (): string => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1010)
 
 const machine = defineMachine({ name: 'slow', version: 1, initial: () => ({}), reducers: {} })

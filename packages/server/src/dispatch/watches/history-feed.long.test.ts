@@ -116,6 +116,8 @@ test('an event stream skips a node whose history is too short', async ({ group, 
 
   disconnect(group)
   await submit.put({ key: 'a', value: 2 })
+
+  // Node 2 pretends that its history starts long after the stream's position.
   Object.defineProperty(group.node(2).replica, 'history', {
     value: { id: group.node(3).replica.history.id, first: 1e6, last: 1e6 },
   })
@@ -135,6 +137,8 @@ test('a position is invalid in another group, even if that group has an entry wi
 
   for (const nodeid of [1, 2, 3]) await group.crash(nodeid)
   await Promise.all([1, 2, 3].map((nodeid) => group.restart(nodeid)))
+
+  // The nodes have no disks, so they formed a new group. These commands take its log past the old position.
   for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
     await group.node(1).replica.submit.put({ key: 'new', value })
   }

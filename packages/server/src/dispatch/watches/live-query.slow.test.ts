@@ -160,6 +160,7 @@ const row = (text: string, owner = '') => ({ owner, text })
 
 const read = async <T>(stream: AsyncIterator<T, void>): Promise<T> => (await stream.next()).value as T
 
+/** Formats each change as `key=text`, or as `key=-` if the row was removed. */
 const formatChanges = (changes: readonly Change<{ text: string }>[]): string =>
   changes.map(({ key, after }) => `${key}=${after?.text ?? '-'}`).join(' ')
 
@@ -262,6 +263,7 @@ async function resume(group: Group, name: string, token: string, position?: stri
     if (text.includes('event: position')) break
   }
 
+  // An event is represented by the last string in its data, or by its name if it has none.
   const events = [...text.matchAll(/event: (change|value|start-over)\ndata: (?:.*"(\w+)"\}*)?/g)]
   return { events: events.map(([, name, last]) => last ?? name), position: /id: (\S+)/.exec(text)?.[1] }
 }
@@ -370,6 +372,8 @@ test('a slow reader gets a consistent initial list, even if the history is trimm
   const isComplete = (): boolean => text.includes('event: position')
   const roundBytes = 80_000
 
+  // Whenever the node has filled the stream's window, change some rows, advance the history by more than an
+  // eighth of its length, and let the node send a little more.
   for (; ; round++) {
     await waitUntil(() => isComplete() || text.length >= streamWindowBytes + round * roundBytes)
     if (isComplete()) break
@@ -384,6 +388,7 @@ test('a slow reader gets a consistent initial list, even if the history is trimm
     socket.webSocket.send(JSON.stringify(['read', 1, roundBytes]))
   }
 
+  // Replay the received changes. They must add up to the state at the log index in the stream's position.
   const [list = '', index] = text.split(/id: \w+\.\d+\.(\d+)/)
   const rows = new Map()
   for (const [, data] of list.matchAll(/^data: (.*)/gm)) {
@@ -392,6 +397,7 @@ test('a slow reader gets a consistent initial list, even if the history is trimm
     else rows.set(key, after)
   }
 
+  // After more than eight rounds, the history no longer has the entry at which the watch started.
   ok(round > 8 && !list.includes('start-over'))
   equal(rows, new Map(group.node(1).replica.history.at(Number(index))?.flags.prefix('slow/')))
 })

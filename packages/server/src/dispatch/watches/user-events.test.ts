@@ -23,6 +23,7 @@ const machine = defineMachine({
 const common = { machine, events: 'client', authenticate: (name: string) => ({ name }) } as const
 const selective = defineService({
   ...common,
+  // Only `true` selects an event, so a result that is merely truthy must not.
   userEvents: (event, { name }) => (event === 'truthy' ? ([] as never) : event === name || event === 'end'),
 })
 const options = { log: null, limits: patientLimits, insecure: false }
@@ -74,6 +75,8 @@ test('a user gets only the events that userEvents selects, and none without it',
     for (const events of [['user:bob'], ['user:ann', 'truthy'], ['end']]) await replica.submit.emit(events)
 
     for (const received of await replay(group.url(1), 'ann', position)) equal(received, expected)
+
+    // The filter does not apply to the group's own identities.
     for (const received of await replay(group.url(1), token, position))
       is(received, 'user:bob user:ann truthy end')
   }

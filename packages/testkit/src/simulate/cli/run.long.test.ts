@@ -1,4 +1,8 @@
-// Tests the `quorate-simulate` CLI.
+// Tests the `quorate-simulate` CLI, which exits with 1 after a failure and with 2 after a usage error.
+//
+// - `late-failure` is a simulation that fails with seeds above 20.
+// - `late-success` has a command that succeeds only with seed 2.
+// - `exiting-worker` kills its process with seed 0, and exits with code 3 with seed 1.
 
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'

@@ -38,14 +38,17 @@ const view: EntryBody = {
   guard: true,
 }
 
-/** Returns an entry with two commands, numbered from `first`. */
+/**
+ * Returns an entry with two commands, numbered from `first`. The origin has received the results of all
+ * commands below `lowest`. Only session 1 exists.
+ */
 function commands(first: number, lowest = 1, session = 1): EntryBody {
   const one = encodeCommand('add', 1)
   const both = Buffer.concat([one, one])
   return { type: 'commands', origin, session, first, count: 2, lowest, timeMs: 1000, commands: both }
 }
 
-/** Returns which commands were applied at which index. */
+/** Returns 'NUMBER at INDEX' for each applied command. The view has index 1, so `bodies` start at index 2. */
 function listApplied(bodies: readonly EntryBody[]): string[] {
   const reported: string[] = []
   const state = new ObservedState(machine, ({ index, responses }) =>
@@ -93,6 +96,7 @@ test('each entry at which timers fire is reported once', () => {
     state.apply(offset + 1, body, other)
   }
 
+  // The alarm is due at 1001 ms, which is the time of the fourth entry.
   assert.equal(reported, [4])
 })
 

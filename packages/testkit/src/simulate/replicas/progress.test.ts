@@ -11,6 +11,8 @@ import { drawSetting } from './setting.ts'
 import { testMachine } from './test-machine.ts'
 
 const seed = 1
+
+/** The id of the wrongly configured node, which the operator repairs and restarts. */
 const stranger = 4
 
 /** Creates a world at rest, in which three voters cannot start an epoch. No operator will force a round. */
@@ -42,6 +44,7 @@ for (const reason of ['bootstrap', 'groups']) {
   test(`the repair of strangers gets a chance to remove the obstacle "${reason}"`, () => {
     const { progress, world, restarted } = createBlockedGroup(reason)
 
+    // `advance` returns whether the run is over.
     assert.is(progress.advance(world), false)
     assert.equal(restarted, [stranger])
 

@@ -63,10 +63,14 @@ test('a seeded fault is detected, and the failing run is shrunk', async () => {
 
   const failing = { ...options, seed: seed as number }
   const { invariant } = playProtocol(failing)
+
+  // Shrinking is limited to 100 runs, which shortens the plan but does not make it minimal.
   const { plan, isMinimal } = shrinkProtocol(failing, 100)
   assert.not(isMinimal)
   assert.ok(plan.steps.length < 1000)
   assert.is(playProtocol({ ...failing, plan }).invariant, invariant)
+
+  // The same plan passes without the seeded fault.
   assert.is(playProtocol({ ...failing, Loop: undefined, plan }).violation, undefined)
 })
 

@@ -118,6 +118,8 @@ test('a migrate that throws fails the first seed', () => {
 
 test('runs without an upgrade start with the newest version', () => {
   assert.is(play(throwing, { steps: 200, upgrade: false }).events['build replaced'], 0)
+
+  // By default, only odd seeds play an upgrade.
   assert.is(play(throwing, { steps: 200, seed: 2 }).events['build replaced'], 0)
 })
 

@@ -160,6 +160,8 @@ test("a violation of the caller's invariant is shrunk to a plan that fails again
   assert.is(catchFailure(() => simulate(counter, { ...options, seed: seed + 1, plan })).violation, violation)
 })
 
+// Options
+
 /** `simulate` for callers without a type checker. */
 const simulateUntyped = simulate as (machine: unknown, options?: unknown) => unknown
 
@@ -269,6 +271,7 @@ test('a client continues with the results of its commands and reads, and with re
     },
   })
 
+  // The first use of a ticket always removed it, and the second was always rejected.
   assert.equal([...seen].sort(), ['open: false', 'used'])
 })
 

@@ -15,6 +15,7 @@ function member(nodeid: number): Member {
   return { nodeid, pid: nodeid * 10 }
 }
 
+/** Creates a ring with the sequence number `seq`. It is quorate if it has more than one node. */
 function createRing(seq: number, ...nodeids: number[]): Ring {
   return new Ring({ nodeid: 1, seq: BigInt(seq) }, nodeids, new Map(), nodeids.length > 1)
 }
@@ -28,7 +29,7 @@ class Scene {
     const environment = new Environment(drawTraits(denseFaults, 1), 0)
     environment.random.restart(seed)
     const daemon = new Daemon(1, { isQuorate: () => false } as unknown as ModelDriver)
-    this.channel = new Channel(one, environment, daemon, (event) => this.events.push(describe(event)))
+    this.channel = new Channel(one, environment, daemon, (event) => this.events.push(formatEvent(event)))
   }
 
   /** Reports that a process has joined or left. `members` are those after the change. */
@@ -66,7 +67,7 @@ class Scene {
   }
 }
 
-function describe(event: TransportEvent): string {
+function formatEvent(event: TransportEvent): string {
   if (event.type === 'quorum') return `quorum: ring ${event.ring.seq}, quorate ${event.quorate}`
   if (event.type !== 'view') return event.type
   const members = event.members.map(({ nodeid }) => nodeid).join(' ')

@@ -7,7 +7,7 @@ import { Disk, type DiskLife } from './disk.ts'
 import { Environment } from './environment.ts'
 import { denseFaults, drawTraits } from './fault-plan.ts'
 
-/** Returns a disk with `count` submitted writes, and their outcomes. */
+/** Returns a disk with `count` submitted writes, and their outcomes. Write N stores `commit: N`. */
 function createDisk(
   count: number,
   seed = 1,
@@ -122,6 +122,8 @@ test('DiskLife records all writes, how many completed, how many survived, and wh
       first?.writes.map(({ record }) => record?.commit),
       [1, 2, 3, 4, 5],
     )
+
+    // `done` has the total number of completed writes after each call of `complete`.
     assert.equal(first?.done, [2, 3])
     assert.is(first?.kept, stored?.record.commit)
     assert.equal({ ...second }, { writes: [], done: [], kept: 0, isLost: true })

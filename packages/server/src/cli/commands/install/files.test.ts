@@ -29,6 +29,8 @@ test('`rollback` returns to the last working build, even if the new build never 
   const service = { name: 'votes', group: 'votes', directPort: 5405 }
   const { home, cli, previous, replaced } = locateFiles(service)
   const folder = temporaryFolder('home')
+
+  // With `echo` in place of Node.js, the script prints which build it would run.
   const script = `${formatFiles(service, '/bin/echo')[cli]}`.replaceAll(home, folder)
   const run = (verb: string): string => execFileSync('sh', ['-c', script, cli, verb], { encoding: 'utf8' })
 
