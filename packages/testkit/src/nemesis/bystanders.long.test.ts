@@ -96,7 +96,7 @@ test('single faults of every kind affect only their own node, and may be long or
   }
 
   // The sample covers every kind that schedule.ts does not list in `excludedFromSingle`.
-  is(new Set(drawn.map(({ fault }) => fault.kind)).size, 9)
+  is(new Set(drawn.map(({ fault }) => fault.kind)).size, 10)
 
   // Some faults last for `longFaultMs`, and some do not.
   equal(new Set(drawn.map(({ lastsMs }) => lastsMs === longFaultMs)), new Set([true, false]))
