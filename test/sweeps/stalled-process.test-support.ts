@@ -2,7 +2,7 @@
 // socket path to the parent, and then responds to each `Question`.
 
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
+import { type EventEmitter, once } from 'node:events'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, MemoryNetwork, Table } from '@quorate/core'
@@ -15,6 +15,20 @@ import { createParts } from '../../services/quorate/src/serve.ts'
  */
 export type Question = 'load' | 'memory'
 
+const rowCount = 2_000
+const eventLength = 100_000
+
+const turnCpuSecondsMax = 5
+const watchdogIntervalMs = 100
+const sampleMs = 20
+
+/** Returns 4 kB of digits that differ from round to round. */
+function createRow(round: number): string {
+  const tenDigits = 1e9 + round
+  return Array(400).fill(tenDigits).join('')
+}
+
+/** Nothing ever sets `isOpen`, so the calls that wait for it stay open. */
 const machine = defineMachine({
   name: 'notes',
   version: 1,
@@ -22,18 +36,10 @@ const machine = defineMachine({
   rejections: ['closed'],
   inputs: { rewrite: z.number(), enter: z.unknown() },
   reducers: {
-    /** Replaces 8 MB of rows. */
+    /** Replaces all 8 MB of rows, and emits a large event. */
     rewrite({ rows }, round, ctx) {
-      for (let row = 0; row < 2_000; row++) {
-        rows.set(
-          `${row}`,
-          Array(400)
-            .fill(1e9 + round)
-            .join(''),
-        )
-      }
-
-      ctx.emit(`${round}`.padEnd(100_000))
+      for (let row = 0; row < rowCount; row++) rows.set(`${row}`, createRow(round))
+      ctx.emit(`${round}`.padEnd(eventLength))
     },
     enter({ isOpen }, _, ctx) {
       if (!isOpen) throw ctx.rejection('closed', 'Nobody may enter')
@@ -63,28 +69,49 @@ const notes = defineService({
 })
 
 /**
- * Kills this process after a turn of 5 s, as systemd's watchdog does. It counts CPU time, so the host may be
- * slow.
+ * Kills this process if one turn of the event loop takes too long, as systemd's watchdog would. It measures
+ * CPU time, so that a busy host cannot trigger it.
  */
 function startWatchdog(): void {
-  let before = process.cpuUsage()
+  let lastUsage = process.cpuUsage()
+
   setInterval(() => {
-    const { user, system } = process.cpuUsage(before)
-    if (user + system > 5e6) throw new Error(`One turn has taken ${(user + system) / 1e6} s of CPU time`)
-    before = process.cpuUsage()
-  }, 100)
+    const { user, system } = process.cpuUsage(lastUsage)
+    const cpuSeconds = (user + system) / 1e6
+    if (cpuSeconds > turnCpuSecondsMax) throw new Error(`One turn has taken ${cpuSeconds} s of CPU time`)
+
+    lastUsage = process.cpuUsage()
+  }, watchdogIntervalMs)
 }
 
-async function respond(question: Question): Promise<number> {
+async function measureLoad(): Promise<number> {
   const before = performance.eventLoopUtilization()
-  if (question === 'memory') gc?.()
-  await sleep(20)
-  if (question === 'load') return performance.eventLoopUtilization(before).utilization
+  await sleep(sampleMs)
+  return performance.eventLoopUtilization(before).utilization
+}
 
-  // V8 frees the buffers of the first collection in the background.
+async function measureMemoryMib(): Promise<number> {
+  // Collect twice, because V8 frees the buffers of the first collection in the background.
   gc?.()
+  await sleep(sampleMs)
+  gc?.()
+
   const { heapUsed, external } = process.memoryUsage()
   return (heapUsed + external) / 2 ** 20
+}
+
+async function respond(question: Question): Promise<void> {
+  const measure = question === 'load' ? measureLoad : measureMemoryMib
+  process.send?.(await measure())
+}
+
+/** Listens on a Unix socket, and hands each connection to `target` by emitting `event`. */
+async function forwardConnections(socketPath: string, target: EventEmitter, event: string): Promise<void> {
+  const server = createServer((socket) => {
+    socket.on('error', () => {})
+    target.emit(event, socket)
+  })
+  await once(server.listen(socketPath), 'listening')
 }
 
 limitGarbage()
@@ -95,7 +122,7 @@ const node = await openNode(combineServices({ name: 'stalls', version: 1, parts 
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
   limits: { deadlineMs: 60_000 },
-  // No timeout may relieve the node.
+  // The node must cope with stalled calls without timing them out.
   unreadMs: 3_600_000,
   log: null,
 })
@@ -106,20 +133,14 @@ for (const name of ['ann', 'bob', 'cat', 'dan']) {
   await node.service.identities.addToken(name, name, { role: 'operator' })
 }
 
-// Over loopback, the kernel would take megabytes of each unread response. At this socket it takes little, as
-// in a network.
+// Over TCP loopback, the kernel would buffer megabytes of each unread response on the node's behalf. A Unix
+// socket buffers little, like a real network. The leading NUL makes the socket abstract, so it leaves no
+// file.
 const path = `\0quorate-stalls-${randomUUID()}`
-for (const event of ['connection', 'http2']) {
-  const server = createServer((socket) =>
-    node.app.server.emit(
-      event,
-      socket.on('error', () => {}),
-    ),
-  )
-  await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
-}
+await forwardConnections(path, node.app.server, 'connection')
+await forwardConnections(`${path}-http2`, node.app.server, 'http2')
 
 startWatchdog()
-process.on('message', async (question: Question) => process.send?.(await respond(question)))
+process.on('message', respond)
 process.on('disconnect', () => process.exit())
 process.send?.({ url: await node.listen(0, '127.0.0.1'), path })

@@ -6,7 +6,7 @@ import { equal } from 'uvu/assert'
 import { listKindsWithoutCase } from './stalls.test-support.ts'
 
 test('each kind of stream and wait has a case', async () => {
-  equal(await listKindsWithoutCase(), [], 'Add a case to stalls.test-support.ts, or the kind to `others`')
+  equal(await listKindsWithoutCase(), [], 'Add a case or an exemption to stall-cases.test-support.ts')
 })
 
 test.run()

@@ -1,8 +1,19 @@
-// Stalls as many calls of each kind as their quotas allow, while the state changes. The node has a heap of
-// 256 MB. It must survive, and respond to probes. The kinds come from the OpenAPI document and from etcd's
-// protocol.
+// Checks that stalled calls cannot exhaust a node's memory. A call is *stalled* if its client never reads the
+// response, or if it waits for something that never happens. Such a call can be expensive in two ways: it may
+// retain the version of the state that it started with, and its unsent output may pile up.
 //
-// An argument selects cases by their names, as a regular expression.
+// Each case starts a node with a small heap, and attacks one endpoint in three phases:
+//
+// 1. A series of *rounds*. Each one replaces much of the state and then stalls two more calls, so that calls
+//    that retain their state add up to many copies of it.
+// 2. A *flood*, in which every client opens as many calls as its quota allows. It has to follow the rounds,
+//    because it makes the node disconnect the earlier calls, which frees whatever they retained.
+// 3. A final change to the state, while all these calls are open.
+//
+// The node must pass its health checks throughout. Afterwards the clients disconnect, and the drop in the
+// node's memory usage shows how much their calls retained.
+//
+// To run only some cases, pass a regular expression for their names as the test file's argument.
 
 import { holdMsMax } from '@quorate/client/internal'
 import { readRoutes } from '@quorate/test-support/openapi'
@@ -11,349 +22,286 @@ import { isOperation } from '@quorate/test-support/raw-socket'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import {
+  caseGroups,
+  clientQuota,
+  type Endpoint,
+  type EtcdEndpoint,
+  etcd,
+  isExempt,
+  operators,
+  type RouteEndpoint,
+  route,
+  type StallCase,
+} from './stall-cases.test-support.ts'
+import { largeValueKey, prepareLocks } from './stall-changes.test-support.ts'
 import { StalledNode } from './stalled-node.test-support.ts'
 
-/**
- * Changes the state, and replaces as much of it as it can. It may return fields for the input of the next
- * calls.
- */
-type Change = (node: StalledNode, round: number) => Promise<object | undefined>
+const defaultHeapMib = 256
+const defaultRounds = 24
+const callsPerRound = 2
 
-interface Case {
-  /** A route such as `GET /backup`, or a method of etcd such as `KV/Txn`. */
-  readonly kind: string
+/** The fraction of the heap size that calls may retain: about twice the node's own budget for calls. */
+const retainedHeapShareMax = 1 / 4
 
-  readonly remark?: string
-  readonly input?: object
-  readonly change: Change
+/** Every HTTP call needs its own socket, so the largest floods send only one call in this many over HTTP. */
+const largeFloodHttpOneIn = 20
 
-  /** Calls of each client. Default: its quota. */
-  readonly count?: number
+/** A blocking command that was admitted but waited in vain responds with 409. */
+const admittedOutcomes = ['200', '409', 'grpc 0']
 
-  /** Default: one operator. */
-  readonly tokens?: readonly string[]
+/** gRPC's code 8 is RESOURCE_EXHAUSTED. */
+const overloadOutcomes = ['429', '503', 'grpc 8']
 
-  /**
-   * Each round changes the state, and adds two calls, which could keep that state. All other calls follow.
-   */
-  readonly rounds?: number
+/** gRPC's code 3 is INVALID_ARGUMENT. */
+const tooLargeOutcomes = ['400', 'grpc 3']
 
-  /** The change that follows the last call. Default: `change`. */
-  readonly finish?: Change
-
-  readonly heapMib?: number
-
-  /** True if the node may reject the calls, because it has no room for such a response. */
-  readonly isTooLarge?: true
+/** A case with its defaults filled in. */
+interface Plan extends Required<Omit<StallCase, 'variant' | 'input' | 'isResponseTooLarge'>> {
+  readonly input: object | undefined
+  readonly isResponseTooLarge: boolean
+  readonly isLongPoll: boolean
 }
 
-const rewriteNotes: Change = (node, round) =>
-  node.post('/commands/notes/rewrite', round).then(() => undefined)
+interface AttackResult {
+  /** True if the node ever reported memory in use by calls while it was idle. */
+  readonly hasStalled: boolean
 
-async function putAll(node: StalledNode, keys: readonly object[]): Promise<undefined> {
-  const { result } = await node.post<{ result: object }>('/commands/store/putAll', { keys })
-  await node.post('/commands/store/compact', result)
+  /** The HTTP statuses and gRPC codes that the calls received. */
+  readonly outcomes: readonly string[]
+
+  /** The node's memory usage after the rounds or after the final change, whichever is higher. */
+  readonly peakMib: number
 }
 
-const putSmallKeys: Change = (node, round) =>
-  putAll(
-    node,
-    Array.from({ length: 9_000 }, (_, key) => ({ key: `app/${key}`, value: `${round}` })),
-  )
+/** Defines and runs a test for each case in a group. */
+export function sweepStalls(group: keyof typeof caseGroups): void {
+  const nameFilter = new RegExp(process.argv[2] ?? '')
 
-const largeValue = (round: number): string => `${round}`.padEnd(1_500_000)
+  for (const stallCase of caseGroups[group]) {
+    const { endpoint, variant } = stallCase
+    const name = variant === undefined ? endpoint.name : `${endpoint.name} with ${variant}`
+    if (!nameFilter.test(name)) continue
 
-const putLargeValue: Change = (node, round) => putAll(node, [{ key: 'app/large', value: largeValue(round) }])
+    test(`${name}: the node survives, responds, and keeps little for the stalled calls`, () =>
+      runCase(stallCase))
+  }
 
-const putMediumValues: Change = async (node, round) => {
-  for (let part = 0; part < 4; part++) {
-    await putAll(
-      node,
-      Array.from({ length: 100 }, (_, key) => ({
-        key: `app/${part}/${key}`,
-        value: `${round}`.padEnd(14_000),
-      })),
-    )
+  test.run()
+}
+
+/** Returns the names of the endpoints that have neither a case nor an exemption. */
+export async function listKindsWithoutCase(): Promise<string[]> {
+  const { endpoints } = await loadCatalogue()
+  const cases = Object.values(caseGroups).flat()
+  const coveredNames = new Set(cases.map(({ endpoint }) => endpoint.name))
+
+  return endpoints
+    .filter((endpoint) => !isExempt(endpoint) && !coveredNames.has(endpoint.name))
+    .map(({ name }) => name)
+}
+
+async function runCase(stallCase: StallCase): Promise<void> {
+  const plan = createPlan(stallCase, await loadCatalogue())
+  await using node = await StalledNode.open(plan.heapMib)
+  await prepareLocks(node)
+
+  const { hasStalled, outcomes, peakMib } = await attack(node, plan)
+  const baselineMib = await disconnectAndMeasure(node)
+
+  // A case proves nothing unless its calls were valid and really stalled.
+  const unexpectedOutcomes = outcomes.filter((outcome) => !isExpectedOutcome(outcome, plan))
+  ok(plan.isResponseTooLarge || hasStalled, 'No call of this case has stalled')
+  equal(unexpectedOutcomes, [], 'The calls of this case are not valid')
+
+  // Survival is not enough, because buffers live outside the heap and would never trigger its limit.
+  const retainedMib = peakMib - baselineMib
+  ok(retainedMib < plan.heapMib * retainedHeapShareMax, `The calls have kept ${Math.round(retainedMib)} MiB`)
+}
+
+function createPlan(stallCase: StallCase, { longPollNames }: Catalogue): Plan {
+  const isLongPoll = longPollNames.has(stallCase.endpoint.name)
+
+  return {
+    input: undefined,
+    tokens: ['ann'],
+    rounds: defaultRounds,
+    floodCalls: isLongPoll ? clientQuota.longPolls : clientQuota.streams,
+    finalChange: stallCase.change,
+    heapMib: defaultHeapMib,
+    isResponseTooLarge: false,
+    isLongPoll,
+    ...stallCase,
   }
 }
 
-/**
- * The key `app/large` is the oldest below `app`, so it holds etcd's lock. Each round has a new lease that
- * waits.
- */
-const proclaimLargeValue: Change = async (node, round) => {
-  await putLargeValue(node, round)
-  await node.post('/v3/lease/grant', { ID: round + 1, TTL: 3_600 })
-  return { lease: round + 1 }
+function isExpectedOutcome(outcome: string, { isResponseTooLarge }: Plan): boolean {
+  if (tooLargeOutcomes.includes(outcome)) return isResponseTooLarge
+  return admittedOutcomes.includes(outcome) || overloadOutcomes.includes(outcome)
 }
 
-const holder = { session: 'bob:holder', id: 'held' }
-const waiter = { session: 'ann:waiter', id: 'waits', wants: [{ lock: 'busy', mode: 'exclusive' }] }
+// Generating load
 
-/** Also rewrites the notes, because a call could keep the state of all services. */
-const proclaim: Change = async (node, round) => {
-  await rewriteNotes(node, round)
-  await node.post('/commands/locks/keepAlive', { session: holder.session })
-  await node.post('/commands/locks/proclaim', { ...holder, value: `${round}` })
+interface Round {
+  readonly number: number
+  readonly tokens: readonly string[]
+  readonly callsPerClient: number
 }
 
-/** Returns the tag for which polls of the lock wait. */
-const readTag: Change = async (node) => {
-  const { result } = await node.post<{ result: { tag: string } }>('/queries/locks/get', { lock: 'busy' })
-  return { seen: result.tag }
+/** Identical calls from one client. */
+interface CallBatch {
+  readonly input: object | undefined
+  readonly token: string
+  readonly count: number
+  readonly isLongPoll: boolean
 }
 
-const proclaimOften: Change = async (node) => {
-  using socket = await node.openWebSocket()
+/** Runs the three phases, and leaves the calls open. */
+async function attack(node: StalledNode, plan: Plan): Promise<AttackResult> {
+  const { rounds, tokens, floodCalls, finalChange } = plan
+  let hasStalled = false
 
-  const send = (_: unknown, value: number) =>
-    socket.call('/commands/locks/proclaim', {
-      token: 'bob',
-      body: JSON.stringify({ ...holder, value: `${value}` }),
-    })
-
-  for (const [status, body] of await Promise.all(Array.from({ length: 2_000 }, send))) is(status, 200, body)
-}
-
-const changeJobs: Change = async (node, round) => {
-  await rewriteNotes(node, round)
-  await node.post('/commands/jobs/put', {
-    job: `job${round}`,
-    spec: { handler: 'work', input: 'x'.repeat(9_000) },
-  })
-  await node.post('/commands/jobs/run', { job: `job${round}` })
-}
-
-const prefix = { key: btoa('app/'), range_end: btoa('app0') }
-const readOften = Array(44).fill({ request_range: { key: btoa('app/large') } })
-const fragments = { create_request: { ...prefix, fragment: true, prev_kv: true } }
-const users = Array.from({ length: 10 }, (_, index) => `user${index}`)
-const operators = ['ann', 'cat', 'dan']
-const contendedLock = { input: { name: btoa('app') }, change: proclaimLargeValue, rounds: 100 }
-const losses = { session: waiter.session }
-const manyPolls = {
-  input: { ...holder, until: 'lost' },
-  count: 9_900,
-  rounds: 0,
-  change: proclaim,
-  finish: proclaimOften,
-}
-
-const userCases: readonly Case[] = [
-  { kind: 'POST /watches/notes/table', change: rewriteNotes },
-  { kind: 'POST /watches/notes/table', remark: 'many users', change: rewriteNotes, tokens: users },
-  { kind: 'POST /watches/notes/value', change: rewriteNotes },
-  { kind: 'POST /events/notes', change: rewriteNotes },
-  { kind: 'POST /commands/notes/enter', input: {}, change: rewriteNotes },
-  {
-    kind: 'POST /commands/notes/enter',
-    remark: 'large',
-    input: { text: 'x'.repeat(30_000) },
-    change: rewriteNotes,
-  },
-  { kind: 'POST /queries/notes/untilOpen', change: rewriteNotes, tokens: operators },
-  { kind: 'POST /queries/notes/untilOpen', remark: 'many users', change: rewriteNotes, tokens: users },
-]
-
-const serviceCases: readonly Case[] = [
-  { kind: 'POST /watches/admin/status', change: rewriteNotes },
-  { kind: 'POST /watches/admin/timeline', change: rewriteNotes },
-  { kind: 'POST /watches/admin/log', change: putMediumValues },
-  { kind: 'GET /backup', change: rewriteNotes, count: 4, tokens: operators },
-
-  { kind: 'POST /commands/locks/acquire', input: waiter, change: proclaim },
-  { kind: 'POST /queries/locks/request', input: { ...losses, id: waiter.id }, change: proclaim },
-  {
-    kind: 'POST /queries/locks/get',
-    input: { lock: 'busy' },
-    change: (node, round) => rewriteNotes(node, round).then(() => readTag(node, round)),
-  },
-  { kind: 'POST /queries/locks/request', remark: '2,000 changes', ...manyPolls },
-  {
-    kind: 'POST /queries/locks/request',
-    remark: '2,000 changes, and room for all polls',
-    ...manyPolls,
-    heapMib: 4_096,
-  },
-  { kind: 'POST /watches/locks/locks', input: {}, change: proclaim },
-  { kind: 'POST /watches/locks/changes', input: {}, change: proclaim },
-  { kind: 'POST /watches/locks/losses', input: losses, change: proclaim },
-
-  { kind: 'POST /watches/jobs/changes', change: changeJobs },
-  { kind: 'POST /watches/jobs/output', input: { run: 1 }, change: changeJobs },
-  { kind: 'POST /watches/jobs/attempts', input: { handlers: ['work'] }, change: changeJobs },
-]
-
-const storeCases: readonly Case[] = [
-  { kind: 'POST /watches/store/changes', input: {}, change: putSmallKeys, rounds: 4 },
-  { kind: 'POST /watches/store/changes', remark: 'large values', input: {}, change: putLargeValue },
-  { kind: 'POST /queries/store/list', input: { limit: 1_000 }, change: putMediumValues },
-  { kind: 'GET /keys/{*}', change: putLargeValue },
-
-  { kind: 'Watch/Watch', input: fragments, change: putSmallKeys, rounds: 4 },
-  {
-    kind: 'Watch/Watch',
-    remark: 'no fragments',
-    input: { create_request: prefix },
-    change: putSmallKeys,
-    rounds: 4,
-  },
-  { kind: 'Watch/Watch', remark: 'large values', input: fragments, change: putLargeValue },
-  { kind: 'KV/Range', input: prefix, change: putMediumValues, count: 200 },
-  {
-    kind: 'KV/Txn',
-    input: { success: readOften },
-    change: putLargeValue,
-    count: 16,
-    rounds: 0,
-    isTooLarge: true,
-  },
-  {
-    kind: 'KV/Txn',
-    remark: 'a put',
-    input: { success: [{ request_put: { key: btoa('other') } }, ...readOften.slice(0, 5)] },
-    change: putLargeValue,
-    count: 200,
-  },
-  { kind: 'Lease/LeaseKeepAlive', input: { ID: 1 }, change: rewriteNotes },
-  { kind: 'Maintenance/Snapshot', input: {}, change: putMediumValues, count: 4, tokens: operators },
-  { kind: 'Lock/Lock', ...contendedLock },
-  { kind: 'Election/Campaign', ...contendedLock },
-  { kind: 'Election/Observe', ...contendedLock },
-]
-
-/** Each group has its own test file, so that none reaches the timeout. */
-const groups = { user: userCases, services: serviceCases, store: storeCases }
-
-/** These do not wait. Their responses are short, or are made as those of `KV/Txn` or `GET /keys` are. */
-const others =
-  /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|(admin\/)?openapi.json|(\w+\/)?metrics))/
-
-/**
- * Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409.
- */
-const admitted = ['200', '409', 'grpc 0']
-const limited = ['429', '503', 'grpc 8']
-
-async function prepareLocks(node: StalledNode): Promise<void> {
-  await node.post('/commands/locks/openSession', { id: 'holder', ttlMs: 300_000 })
-  await node.post('/commands/locks/acquire', { ...holder, wants: waiter.wants })
-  await node.post('/commands/locks/openSession', { id: 'waiter', ttlMs: 300_000 }, 'ann')
-  await node.post('/commands/locks/acquire', waiter, 'ann')
-}
-
-/**
- * Half of etcd's calls use the gateway. Most long polls use WebSockets, because each needs a socket
- * otherwise.
- */
-async function stall(node: StalledNode, kind: string, input: unknown, token: string, count: number) {
-  const body = JSON.stringify(input) ?? ''
-  const half = Math.floor(count / 2)
-  const [method = '', template] = kind.split(' ')
-
-  if (template === undefined) {
-    const target = makeTarget(kind, input as object)
-    await node.stallGrpc(target, token, count - half)
-    return node.stallHttp({ method: 'POST', path: target.gatewayPath, body, token }, half)
+  for (let number = 0; number < rounds; number++) {
+    const token = tokens[number % tokens.length] as string
+    await changeAndStall(node, plan, { number, tokens: [token], callsPerClient: callsPerRound })
+    hasStalled ||= await hasOpenCalls(node)
   }
+  const afterRoundsMib = await node.ask('memory')
 
-  const holdMs = (await kinds).get(kind)?.isPoll ? holdMsMax : undefined
-  const call = { method, path: template.replace('{*}', 'app/large'), body, token, holdMs }
-  if (!isOperation({ method, template })) return node.stallHttp(call, count)
+  await changeAndStall(node, plan, { number: rounds, tokens, callsPerClient: floodCalls })
+  hasStalled ||= await hasOpenCalls(node)
 
-  const overHttp = holdMs === undefined && operators.includes(token) ? half : Math.ceil(count / 20)
-  await node.stallHttp(call, overHttp)
-  await node.stallWebSocket(call, count - overHttp)
+  await finalChange(node, rounds + 1)
+  await assertHealthy(node)
+  await node.untilIdle()
+
+  const outcomes = [...node.outcomes]
+  const peakMib = Math.max(afterRoundsMib, await node.ask('memory'))
+  return { hasStalled, outcomes, peakMib }
 }
 
-/** Returns all streams and waits, and all routes and methods that are not operations. */
-async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
-  await using node = await StalledNode.open(256)
-  const found = new Map(listEtcdTargets().map(({ title }) => [title, { isPoll: false }]))
+async function changeAndStall(node: StalledNode, plan: Plan, round: Round): Promise<void> {
+  const { endpoint, change, isLongPoll } = plan
+  const extraInput = await change(node, round.number)
+  const input = plan.input && { ...plan.input, ...extraInput }
 
-  for (const { method, template, schema } of await readRoutes(node.url)) {
-    const isPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
-    const isStream = /^\/(watches|events)\b/.test(template)
-    const isHandWritten = !isOperation({ method: 'POST', template })
-    if (isHandWritten || (method === 'POST' && (isPoll || isStream))) {
-      found.set(`${method} ${template}`, { isPoll })
+  // If the change filled the store, calls that write a key would be rejected instead of stalling.
+  await node.untilStoreHasRoom()
+
+  for (const token of round.tokens) {
+    const batch = { input, token, count: round.callsPerClient, isLongPoll }
+    if (endpoint.type === 'etcd') {
+      await stallEtcdMethod(node, endpoint, batch)
+    } else {
+      await stallRoute(node, endpoint, batch)
     }
   }
 
-  return found
+  await assertHealthy(node)
+  await node.untilIdle()
 }
 
-const kinds = listKinds()
+/** Splits the calls evenly between gRPC and etcd's HTTP gateway. */
+async function stallEtcdMethod(node: StalledNode, { name }: EtcdEndpoint, batch: CallBatch): Promise<void> {
+  const { input, token, count } = batch
+  const target = makeTarget(name, input as object)
+  const gatewayCall = { method: 'POST', path: target.gatewayPath, body: formatBody(input), token }
+  const gatewayCount = Math.floor(count / 2)
 
-export async function listKindsWithoutCase(): Promise<string[]> {
-  const covered = Object.values(groups).flatMap((cases) => cases.map(({ kind }) => kind))
-  return [...(await kinds).keys()].filter((kind) => !others.test(kind) && !covered.includes(kind))
+  await node.stallGrpc(target, token, count - gatewayCount)
+  await node.stallHttp(gatewayCall, gatewayCount)
 }
 
-async function readCallMemory(node: StalledNode): Promise<number> {
+/** Splits the calls between HTTP and a WebSocket, if the route is available on both. */
+async function stallRoute(node: StalledNode, endpoint: RouteEndpoint, batch: CallBatch): Promise<void> {
+  const { input, token, count, isLongPoll } = batch
+  const call = {
+    method: endpoint.method,
+    path: endpoint.template.replace('{*}', largeValueKey),
+    body: formatBody(input),
+    token,
+    holdMs: isLongPoll ? holdMsMax : undefined,
+  }
+  if (!isOperation(endpoint)) return node.stallHttp(call, count)
+
+  // Long polls have ten times the quota of streams, and users attack ten at a time.
+  const hasLargeFlood = isLongPoll || !operators.includes(token)
+  const httpCount = hasLargeFlood ? Math.ceil(count / largeFloodHttpOneIn) : Math.floor(count / 2)
+
+  await node.stallHttp(call, httpCount)
+  await node.stallWebSocket(call, count - httpCount)
+}
+
+function formatBody(input: object | undefined): string {
+  return input === undefined ? '' : JSON.stringify(input)
+}
+
+// Observing the node
+
+async function assertHealthy(node: StalledNode): Promise<void> {
+  for (const path of ['/healthz', '/readyz']) {
+    const { status } = await node.send('GET', path)
+    is(status, 200, path)
+  }
+}
+
+/** Returns the node's own estimate of the memory that its open calls use. */
+async function readCallMemoryBytes(node: StalledNode): Promise<number> {
   const { body } = await node.send('GET', '/metrics')
   return Number(/^quorate_call_memory_bytes (\d+)$/m.exec(body)?.[1])
 }
 
-async function probe(node: StalledNode): Promise<void> {
-  for (const path of ['/healthz', '/readyz']) is((await node.send('GET', path)).status, 200, path)
+async function hasOpenCalls(node: StalledNode): Promise<boolean> {
+  return (await readCallMemoryBytes(node)) > 0
 }
 
-async function runCase(node: StalledNode, testCase: Case): Promise<void> {
-  const { kind, change, tokens = ['ann'], rounds = 24, finish = change, heapMib = 256 } = testCase
-  const { count = (await kinds).get(kind)?.isPoll ? 10_000 : 1_000 } = testCase
-  let hasStalled = false
-
-  const runRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
-    const extraInput = await change(node, round)
-    await node.untilStoreHasRoom()
-    for (const token of clients) {
-      await stall(node, kind, testCase.input && { ...testCase.input, ...extraInput }, token, calls)
-    }
-    await probe(node)
-    await node.untilIdle()
-    hasStalled ||= (await readCallMemory(node)) > 0
-  }
-
-  await prepareLocks(node)
-
-  // A flood would make the node disconnect the first calls, and so free their states.
-  for (let round = 0; round < rounds; round++) {
-    await runRound(round, [tokens[round % tokens.length] as string], 2)
-  }
-  const afterRoundsMib = await node.ask('memory')
-
-  await runRound(rounds, tokens, count)
-  ok(testCase.isTooLarge || hasStalled, 'No call of this case has stalled')
-
-  await finish(node, rounds + 1)
-  await probe(node)
-  await node.untilIdle()
-
-  const expected = [...admitted, ...limited, ...(testCase.isTooLarge ? ['400', 'grpc 3'] : [])]
-  const unexpected = [...node.outcomes].filter((outcome) => !expected.includes(outcome))
-  equal(unexpected, [], 'The calls of this case are not valid')
-
-  // Buffers are outside of the heap, so they would not abort the node.
-  const withCallsMib = Math.max(afterRoundsMib, await node.ask('memory'))
+/** Closes all stalled calls, and returns the node's memory usage in MiB once it has released them. */
+async function disconnectAndMeasure(node: StalledNode): Promise<number> {
   node.disconnect()
-  await waitUntil(async () => (await readCallMemory(node)) === 0)
+  await waitUntil(async () => (await readCallMemoryBytes(node)) === 0)
   await node.untilIdle()
 
-  const keptMib = withCallsMib - (await node.ask('memory'))
-  ok(keptMib < heapMib / 4, `The calls have kept ${Math.round(keptMib)} MiB`)
+  return node.ask('memory')
 }
 
-export function sweepStalls(group: keyof typeof groups): void {
-  for (const testCase of groups[group]) {
-    const name = testCase.remark === undefined ? testCase.kind : `${testCase.kind} with ${testCase.remark}`
-    if (!new RegExp(process.argv[2] ?? '').test(name)) continue
+// Discovering endpoints
 
-    test(`${name}: the node survives, responds, and keeps little for the stalled calls`, async () => {
-      await using node = await StalledNode.open(testCase.heapMib ?? 256)
-      await runCase(node, testCase)
-    })
+interface Catalogue {
+  /** The endpoints that might stall: all streams, long polls, hand-written routes and etcd methods. */
+  readonly endpoints: readonly Endpoint[]
+
+  readonly longPollNames: ReadonlySet<string>
+}
+
+let cachedCatalogue: Catalogue | undefined
+
+/** The first call starts a temporary node in order to read its OpenAPI document. */
+async function loadCatalogue(): Promise<Catalogue> {
+  if (cachedCatalogue === undefined) {
+    await using node = await StalledNode.open(defaultHeapMib)
+    cachedCatalogue = await readCatalogue(node.url)
+  }
+  return cachedCatalogue
+}
+
+async function readCatalogue(url: string): Promise<Catalogue> {
+  const endpoints: Endpoint[] = listEtcdTargets().map(({ title }) => etcd(title))
+  const longPollNames = new Set<string>()
+
+  for (const { method, template, schema } of await readRoutes(url)) {
+    const endpoint = route(method, template)
+    const isLongPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
+    const isStream = /^\/(watches|events)\b/.test(template)
+
+    // A route that is generated from a service's operation may also have a GET form. Only its POST form
+    // counts.
+    const isGenerated = isOperation({ method: 'POST', template })
+    const mightStall = !isGenerated || (method === 'POST' && (isLongPoll || isStream))
+    if (!mightStall) continue
+
+    endpoints.push(endpoint)
+    if (isLongPoll) longPollNames.add(endpoint.name)
   }
 
-  test.run()
+  return { endpoints, longPollNames }
 }
