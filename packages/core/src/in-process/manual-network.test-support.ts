@@ -8,6 +8,8 @@ export interface LoggedMember extends MemberLog {
   readonly channel: Channel
   readonly events: TransportEvent[]
   readonly sent: string[]
+
+  /** Sends a string to the group and logs it. Returns false if the channel did not accept it. */
   readonly say: (text: string) => boolean
 }
 
@@ -37,6 +39,7 @@ export async function joinLogged(
   return loggedMember(channel, events)
 }
 
+/** Wraps a channel whose listener appends to `events`. */
 export function loggedMember(channel: Channel, events: TransportEvent[]): LoggedMember {
   const sent: string[] = []
   const eventsBeforeSend: number[] = []
@@ -52,7 +55,7 @@ export function loggedMember(channel: Channel, events: TransportEvent[]): Logged
   return { channel, self: channel.self, events, sent, eventsBeforeSend, say }
 }
 
-/** Returns one member for each node, with empty logs. */
+/** Joins the group on each node, and discards the events that the joins caused. */
 export async function joinAll(network: MemoryNetwork, nodeids: readonly number[]): Promise<LoggedMember[]> {
   const members: LoggedMember[] = []
   for (const nodeid of nodeids) members.push(await joinLogged(network, nodeid))
@@ -62,13 +65,22 @@ export async function joinAll(network: MemoryNetwork, nodeids: readonly number[]
 
 /** Returns a member's events as text: messages with their content, and views with their node ids. */
 export function allEvents({ events }: LoggedMember): string[] {
-  return events.map((event) => {
-    if (event.type === 'message') return Buffer.from(event.bytes).toString()
-    if (event.type !== 'view') return event.type === 'quorum' ? `quorum ${event.quorate}` : event.type
+  return events.map(describeEvent)
+}
 
-    const nodes = event.members.map(({ nodeid }) => nodeid)
-    return event.cause === 'ring' ? `ring [${nodes}]` : `members [${nodes}]`
-  })
+function describeEvent(event: TransportEvent): string {
+  switch (event.type) {
+    case 'message':
+      return Buffer.from(event.bytes).toString()
+    case 'quorum':
+      return `quorum ${event.quorate}`
+    case 'view': {
+      const nodeids = event.members.map(({ nodeid }) => nodeid)
+      return event.cause === 'ring' ? `ring [${nodeids}]` : `members [${nodeids}]`
+    }
+    default:
+      return event.type
+  }
 }
 
 /** Returns a member's events as text, without quorum notifications. */

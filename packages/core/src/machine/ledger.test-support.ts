@@ -1,5 +1,6 @@
-// A machine whose commands do everything that a command can do, and a replicated state that applies the
-// commands of process 1.
+// A fixture for tests of the replicated state. Its machine has a command for everything that a reducer can
+// do: change the state, use timers, events and randomness, reject its input, and break the rules in various
+// ways.
 
 import { Rejection } from '../errors.ts'
 import { defineMachine } from './define/define-machine.ts'
@@ -21,6 +22,8 @@ export let kept: Context | null = null
 interface LedgerState {
   total: number
   items: Item[]
+
+  /** Values that the machine received from its context or from membership changes, for tests to inspect. */
   seen: unknown[]
 }
 
@@ -29,10 +32,20 @@ function add(state: LedgerState, by: number): number {
   return state.total
 }
 
+/** Reschedules itself forever, without a delay. */
 function again(state: LedgerState, _: undefined, ctx: Context): void {
   state.total += 1
   ctx.schedule('again', { afterMs: 0 }, 'again')
 }
+
+/** Fails after it has changed the state. */
+function crash(state: LedgerState): void {
+  state.total = -1
+  throw new TypeError('a bug')
+}
+
+/** `onMembership` throws a rejection when the view has this many members. */
+const crowdSize = 5
 
 export const machine = defineMachine({
   name: 'ledger',
@@ -41,25 +54,29 @@ export const machine = defineMachine({
   timers: {
     add,
     again,
-    crash(state) {
-      state.total = -1
-      throw new TypeError('a bug')
-    },
+    crash,
   },
   reducers: {
     add,
     again,
+
     push(state, item: Item) {
       state.items.push(item)
       return state.items
     },
+
     raise(state, by: number) {
       for (const item of state.items) item.n += by
       return state.items[0]
     },
+
     pushFrozen(state) {
       state.items.push(frozenItem)
     },
+
+    /**
+     * Changes the state, the timers and the events, and then rejects, so that all of it must be rolled back.
+     */
     spoil(state, input: { code: string; by: number }, ctx) {
       state.total = -1
       for (const item of state.items) item.n = -1
@@ -68,39 +85,53 @@ export const machine = defineMachine({
       ctx.emit('spoiled')
       throw new Rejection(input.code, 'spoiled it', { by: input.by })
     },
+
     draw(state, _, ctx) {
       const drawn = [ctx.random(), ctx.id()]
       state.seen.push(drawn)
       return drawn
     },
+
+    /** Records the command's context. */
     look(state, _, ctx) {
       state.seen.push({ index: ctx.index, now: ctx.now, origin: ctx.origin?.incarnation ?? null })
     },
+
+    /** Schedules `add` for the cluster time `at`. */
     later(_state, input: { key: string; at: number; by: number }, ctx) {
       ctx.schedule(input.key, { afterMs: input.at - ctx.now }, 'add', input.by)
     },
+
+    /** Schedules any timer by its name, which need not exist. */
     call(_state, input: { at: number; command: string }, ctx: Context) {
       ctx.schedule('call', { afterMs: input.at - ctx.now }, input.command)
     },
+
     stop(_state, key: string, ctx) {
       ctx.cancel(key)
     },
+
     tell(_state, event: unknown, ctx) {
       ctx.emit(event)
     },
-    crash(state) {
-      state.total = -1
-      throw new TypeError('a bug')
-    },
+
+    crash,
+
+    /** Leaks the context, so that a test can use it after the command has returned. */
     keep(_state, _, ctx) {
       kept = ctx
     },
+
+    /** Returns a promise, although reducers must be synchronous. */
     wait() {
       return Promise.resolve(1)
     },
+
     echo(_state, input: unknown) {
       return input
     },
+
+    /** Returns a result that cannot be encoded. */
     give() {
       return { list: [() => 1] }
     },
@@ -108,10 +139,11 @@ export const machine = defineMachine({
   onMembership(state, change, ctx) {
     const listNodeids = (members: readonly { nodeid: number }[]) => members.map(({ nodeid }) => nodeid)
     state.seen.push({ joined: listNodeids(change.joined), left: listNodeids(change.left), at: ctx.index })
-    if (change.members.length === 5) throw new Rejection('crowd', 'too many')
+    if (change.members.length === crowdSize) throw new Rejection('crowd', 'too many')
   },
 })
 
+/** The incarnation of process 1. */
 export const one = incarnation(1)
 
 /** A replicated state in which process 1 has a session. */
@@ -126,12 +158,13 @@ export class Ledger extends TestGroup<StateOf<typeof machine>> {
   }
 
   /** Applies the next commands of process 1. */
-  submit(...sent: readonly Submitted[]): Applied {
-    return this.applyCommands(sent, { lowest: 1, timeMs: this.replicated.timeMs })
+  submit(...batch: readonly Submitted[]): Applied {
+    return this.applyCommands(batch, { lowest: 1, timeMs: this.replicated.timeMs })
   }
 
-  results(...sent: readonly Submitted[]): unknown[] {
-    return this.submit(...sent).outcomes.map((outcome) =>
+  /** Like `submit`, but returns each command's result, or the type of its outcome if it has no result. */
+  results(...batch: readonly Submitted[]): unknown[] {
+    return this.submit(...batch).outcomes.map((outcome) =>
       outcome.type === 'result' ? outcome.result : outcome.type,
     )
   }

@@ -13,7 +13,10 @@ export function incarnation(number: number): Incarnation {
   return number as Incarnation
 }
 
-/** Returns a process of node `nodeid`. Each `life` is a different process on that node. */
+/**
+ * Returns a process on node `nodeid`. Its incarnation, pid and store id derive from `life`, so a different
+ * `life` simulates a restart. "Process 1" in the tests is the process with incarnation 1.
+ */
 export function process(nodeid: number, life: number = nodeid, role: Role = 'voter'): Participant {
   return { nodeid, pid: 100 + life, incarnation: incarnation(life), role, storeId: life as StoreId }
 }
@@ -34,6 +37,7 @@ export interface ViewParts {
   readonly generation?: number
 }
 
+/** Builds a VIEW entry. Node 1 is always the coordinator, and always a voter. */
 export function view({
   participants,
   bystanders = [],
@@ -44,9 +48,8 @@ export function view({
   guard = true,
   generation = 0,
 }: ViewParts): ViewBody {
-  const voting = [...participants, ...bystanders]
-    .filter(({ role }) => role === 'voter')
-    .map(({ nodeid }) => nodeid)
+  const members = [...participants, ...bystanders]
+  const voterNodeids = members.filter(({ role }) => role === 'voter').map(({ nodeid }) => nodeid)
 
   return {
     type: 'view',
@@ -56,13 +59,9 @@ export function view({
       generation: { number: generation, nodeid: 1, incarnation: incarnation(1) },
       replaced: [],
     },
-    voters: { nodeids: unite([1], voting), policy: 'majority' },
+    voters: { nodeids: unite([1], voterNodeids), policy: 'majority' },
     participants,
-    members: [...participants, ...bystanders].map(({ nodeid, pid, incarnation }) => ({
-      nodeid,
-      pid,
-      incarnation,
-    })),
+    members: members.map(({ nodeid, pid, incarnation }) => ({ nodeid, pid, incarnation })),
     left,
     versions: { protocol: 1, machine: version, names: [] },
     timeMs,
@@ -71,8 +70,10 @@ export function view({
   }
 }
 
+/** A command before it is encoded, such as `['add', 1]`. */
 export type Submitted = readonly [name: string, input?: unknown]
 
+/** Overrides for the fields of a {@link CommandsBody}. */
 export interface CommandParts {
   readonly origin?: number
   readonly session?: number
@@ -81,18 +82,21 @@ export interface CommandParts {
   readonly timeMs?: number
 }
 
-/** By default, the commands are numbered from 1 and come from process 1, whose session started at entry 1. */
-export function commands(sent: readonly Submitted[], parts: CommandParts = {}): CommandsBody {
+/**
+ * Builds an entry with a batch of commands. By default, the commands are numbered from 1 and come from
+ * process 1, whose session started at entry 1.
+ */
+export function commands(batch: readonly Submitted[], parts: CommandParts = {}): CommandsBody {
   const { origin = 1, session = 1, first = 1, lowest = 1, timeMs = 1000 } = parts
   return {
     type: 'commands',
     origin: incarnation(origin),
     session,
     first,
-    count: sent.length,
+    count: batch.length,
     lowest,
     timeMs,
-    commands: Buffer.concat(sent.map(([name, input]) => encodeCommand(name, input))),
+    commands: Buffer.concat(batch.map(([name, input]) => encodeCommand(name, input))),
   }
 }
 
@@ -100,19 +104,22 @@ export function tick(timeMs: number): TickBody {
   return { type: 'tick', timeMs }
 }
 
-/** Returns a replicated state that has applied its first entry. This entry opened a session for process 1. */
+/** Returns a replicated state that has applied its first entry, which opened a session for process 1. */
 export function startedState<State>(machine: Machine<State>): ReplicatedState<State> {
   const replicated = new ReplicatedState(machine)
   replicated.apply(1, view({ participants: [process(1)] }), incarnation(1))
   return replicated
 }
 
-/** Throws the first error that a function of the machine threw while the entry was applied. */
+/**
+ * Throws the first error that the machine's code threw while an entry was applied, or else returns `applied`.
+ */
 export function throwFailure(applied: Applied): Applied {
-  for (const { name, error } of applied.failures) {
-    throw new QuorateError('CommandFailed', `${name}: ${explain(error)}`, { cause: error })
-  }
-  return applied
+  const [failure] = applied.failures
+  if (failure === undefined) return applied
+
+  const { name, error } = failure
+  throw new QuorateError('CommandFailed', `${name}: ${explain(error)}`, { cause: error })
 }
 
 /** Returns the error that `act` throws, which must be a `QuorateError`. */
@@ -126,6 +133,10 @@ export function errorOf(act: () => unknown): QuorateError {
   throw new Error('nothing was thrown')
 }
 
+/**
+ * TypeScript relates these two generic functions only if `A` and `B` are identical, which is stricter than
+ * mutual assignability.
+ */
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 
 /** Compiles only when the two types are the same. */

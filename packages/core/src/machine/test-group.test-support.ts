@@ -1,4 +1,5 @@
-// The harness for tests of the replicated state. A test file extends it with the steps of its own topic.
+// The harness for tests of the replicated state. Test files subclass it to add shorthands for their own
+// machine.
 
 import { is } from 'uvu/assert'
 import type { EntryBody } from '../model/entry.ts'
@@ -22,42 +23,45 @@ export class TestGroup<State = unknown> {
   replicated: ReplicatedState<State>
   readonly #machine: Machine<State>
 
-  /** Number of the next command of each process. */
-  readonly #next = new Map<number, number>()
+  /** The next sequence number of each process. */
+  readonly #nextSequenceNumbers = new Map<number, number>()
 
-  constructor(machine: Machine<State>, { State = ReplicatedState, ...options }: TestGroupOptions = {}) {
+  constructor(
+    machine: Machine<State>,
+    { State: StateClass = ReplicatedState, ...options }: TestGroupOptions = {},
+  ) {
     this.#machine = machine
-    this.replicated = new State(machine, options)
+    this.replicated = new StateClass(machine, options)
   }
 
-  /** Applies the next entry, as process `own` does. */
-  apply(body: EntryBody, own = 1): Applied {
-    return this.replicated.apply(this.replicated.index + 1, body, incarnation(own))
+  /** Applies the next entry, on the replica of process `self`. */
+  apply(body: EntryBody, self = 1): Applied {
+    return this.replicated.apply(this.replicated.index + 1, body, incarnation(self))
   }
 
   /**
    * Applies the next commands of a process as one entry. By default, the process has received all earlier
    * outcomes.
    */
-  applyCommands(sent: readonly Submitted[], parts: Omit<CommandParts, 'first'> = {}): Applied {
+  applyCommands(batch: readonly Submitted[], parts: Omit<CommandParts, 'first'> = {}): Applied {
     const { origin = 1 } = parts
-    const first = this.#next.get(origin) ?? 1
-    const applied = this.apply(commands(sent, { first, lowest: first, ...parts }), origin)
-    this.#next.set(origin, first + sent.length)
+    const first = this.#nextSequenceNumbers.get(origin) ?? 1
+    const applied = this.apply(commands(batch, { first, lowest: first, ...parts }), origin)
+    this.#nextSequenceNumbers.set(origin, first + batch.length)
     return applied
   }
 
-  /** Continues with a new state, which is restored from a snapshot. */
+  /** Simulates a restart, by replacing the state with a copy that is restored from its snapshot. */
   restart(): void {
-    this.replicated = this.#restoreCopy()
+    this.replicated = this.#restoreAndCheckCopy()
   }
 
   /** Checks that a replica that continues from a snapshot has the same state, and the same next timer. */
   checkSnapshot(): void {
-    is(this.#restoreCopy().nextTimerMs, this.replicated.nextTimerMs)
+    is(this.#restoreAndCheckCopy().nextTimerMs, this.replicated.nextTimerMs)
   }
 
-  #restoreCopy(): ReplicatedState<State> {
+  #restoreAndCheckCopy(): ReplicatedState<State> {
     const copy = new ReplicatedState(this.#machine)
     copy.restore(this.replicated.snapshot())
 

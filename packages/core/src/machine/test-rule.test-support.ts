@@ -6,7 +6,10 @@ import type { SeededFault } from '../../seeded-faults/catalogue.ts'
 import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
 import { ReplicatedState } from './state/replicated-state.ts'
 
-/** `scenario` must succeed with the product's class, and fail with a copy that has the fault. */
+/**
+ * Adds two tests: `scenario` must pass with the real class, and fail with a copy that has the seeded fault.
+ * The second test proves that the scenario depends on the rule.
+ */
 export function testRule(
   test: Test,
   name: string,

@@ -1,4 +1,6 @@
-// One process of an ensemble: an engine with its machine and disk. It carries out the engine's outputs.
+// One simulated process in a protocol test (see ensemble.test-support.ts). The engine does no I/O itself, and
+// only turns inputs into outputs. An *actor* carries out those outputs on an in-memory disk and a minimal
+// state machine, whose commands are plain *words*, and records the results for the test to inspect.
 
 import { describeBallot } from '../model/ballot.ts'
 import type { Entry, EntryBody, Index } from '../model/entry.ts'
@@ -16,8 +18,13 @@ import type { StoredState } from './state.ts'
 /** A state that contains this word cannot be migrated. */
 export const unmigratable = 'unmigratable'
 
+/** The last two digits of a process id are its node id, so processes 2 and 102 both run on node 2. */
+export function toMember(id: number): Member {
+  return { nodeid: id % 100, pid: id }
+}
+
 export class Actor {
-  /** An id below 100 is also the node id. Process 102 is another process on node 2. */
+  /** The process id, which also determines the node (see `toMember`). */
   readonly id: number
 
   readonly engine: Engine
@@ -33,22 +40,33 @@ export class Actor {
   /** If true, the process hangs when it starts a trial migration. */
   hangsInTrial = false
 
+  /** Number of trial migrations that were started. */
   trials = 0
+
   readonly notices: Notice[] = []
+
+  /** The reads that the engine has allowed to be served. */
   readonly readable: number[] = []
 
   /** The machine's state (a list of words) when a read was last served. */
   wordsRead: readonly string[] = []
 
+  /** Sequence numbers of the commands whose session expired. */
   readonly expired: number[] = []
+
+  /** The writes that a slow disk has not stored yet. */
   readonly waiting: { readonly token: number }[] = []
+
+  /** The reason why the engine stopped, or `null` while it runs. */
   stopped: string | null = null
+
+  /** Number of commands submitted so far. */
   requests = 0
 
-  /** The snapshot that is being received, or that was received last. */
+  /** The bytes of the snapshot that is being received, or that was received last. */
   readonly incoming: number[] = []
 
-  /** The state that is kept for joiners. `offset` bytes of it are encoded. */
+  /** The snapshot for members that are catching up. Its next chunk starts at `offset`. */
   kept: { index: number; bytes: Uint8Array; offset: number } = {
     index: 0,
     bytes: new Uint8Array(),
@@ -67,7 +85,7 @@ export class Actor {
   }
 
   get member(): Member {
-    return { nodeid: this.id % 100, pid: this.id }
+    return toMember(this.id)
   }
 
   /** The reported reason why there is no epoch, or `none`. */
@@ -102,9 +120,10 @@ export class Actor {
         this.incoming.length = 0
         return null
       case 'archive':
+        // Start over with an empty state. This model keeps no archives.
         return machine.restore(new ModelMachine().snapshot(), ownIncarnation)
       case 'take-snapshot':
-        return this.#keepState()
+        return this.#takeSnapshot()
       case 'encode-chunk':
         return this.#nextChunk(output.bytes)
       case 'try-migration':
@@ -141,7 +160,7 @@ export class Actor {
     return { type: 'trial', index, version: hasFailed ? versions.machine : target, hasFailed }
   }
 
-  #keepState(): Input {
+  #takeSnapshot(): Input {
     this.kept = { index: this.machine.index, bytes: this.machine.snapshot(), offset: 0 }
     return { type: 'snapshot', index: this.machine.index }
   }
@@ -175,7 +194,7 @@ export class Actor {
 
 interface PendingWrite {
   readonly write: PersistOutput
-  readonly restored: Uint8Array
+  readonly snapshotBytes: Uint8Array
 }
 
 /** The disk of a process. `sync` stores the pending writes in order, each one atomically. */
@@ -186,9 +205,9 @@ export class Disk {
   #entries: Entry[] = []
   #pending: PendingWrite[] = []
 
-  /** @param restored the bytes of `write.snapshot`; ignored if there is none */
-  write(write: PersistOutput, restored: Uint8Array): void {
-    this.#pending.push({ write, restored })
+  /** Queues a write. `snapshotBytes` is ignored unless the write completes a snapshot. */
+  write(write: PersistOutput, snapshotBytes: Uint8Array): void {
+    this.#pending.push({ write, snapshotBytes })
   }
 
   /** Stores all writes up to `token`. */
@@ -198,7 +217,10 @@ export class Disk {
     }
   }
 
-  /** Returns what a crash leaves on the disk. If that includes a snapshot, restores the machine from it. */
+  /**
+   * Simulates a restart: drops the pending writes, restores `machine` from the snapshot if there is one, and
+   * returns the stored state.
+   */
   load(machine: ModelMachine, ownIncarnation: Incarnation): StoredState | null {
     this.#pending = []
     if (this.#record === null) return null
@@ -214,7 +236,7 @@ export class Disk {
     }
   }
 
-  #store({ write, restored }: PendingWrite): void {
+  #store({ write, snapshotBytes }: PendingWrite): void {
     const { record, snapshot, begin, truncate, append } = write
     this.#record = record
 
@@ -227,7 +249,7 @@ export class Disk {
     if (snapshot !== null) {
       this.#entries.splice(0, snapshot.index - this.#start.index)
       this.#start = { index: snapshot.index, chain: snapshot.chain, versions: this.#start.versions }
-      this.#snapshot = restored
+      this.#snapshot = snapshotBytes
     }
 
     this.#entries.length = truncate - this.#start.index
@@ -236,6 +258,7 @@ export class Disk {
 }
 
 interface Session {
+  /** Index of the VIEW entry that opened the session. */
   readonly index: Index
 
   /** Number of the next command. */
@@ -251,17 +274,28 @@ export function encodeWord(word: string): Uint8Array {
   return Uint8Array.of(bytes.length, ...bytes)
 }
 
+function consecutiveNumbers(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, offset) => first + offset)
+}
+
 function decodeWords(commands: Uint8Array): string[] {
-  const decoded: string[] = []
-  for (let offset = 0; offset < commands.length; offset += 1 + (commands[offset] as number)) {
-    decoded.push(decoder.decode(commands.subarray(offset + 1, offset + 1 + (commands[offset] as number))))
+  const words: string[] = []
+  let offset = 0
+
+  while (offset < commands.length) {
+    const start = offset + 1
+    const end = start + (commands[offset] as number)
+    words.push(decoder.decode(commands.subarray(start, end)))
+    offset = end
   }
-  return decoded
+
+  return words
 }
 
 /**
  * A simple machine for tests of the protocol. Commands are words, and the state is the list of all words. It
- * has a session table, but only as far as the protocol needs it.
+ * has a session table, but only as far as the protocol needs it. The word `hold` holds back upgrades until
+ * the word `release` follows.
  */
 export class ModelMachine {
   index: Index = 0
@@ -275,7 +309,7 @@ export class ModelMachine {
   /** Applies entries. Returns the report for the engine of the process `ownIncarnation`. */
   apply(first: Index, bodies: readonly EntryBody[], ownIncarnation: Incarnation): AppliedInput {
     const completed: number[] = []
-    let firstPassedOver = 0
+    const passedOver: number[] = []
 
     for (const [i, body] of bodies.entries()) {
       this.index = first + i
@@ -287,19 +321,22 @@ export class ModelMachine {
 
       const firstSkipped = this.#applyCommands(body)
       if (body.origin !== ownIncarnation) continue
-      if (firstSkipped > 0)
-        firstPassedOver = firstPassedOver === 0 ? firstSkipped : Math.min(firstPassedOver, firstSkipped)
-      else for (let number = body.first; number < body.first + body.count; number++) completed.push(number)
+
+      if (firstSkipped > 0) {
+        passedOver.push(firstSkipped)
+      } else {
+        completed.push(...consecutiveNumbers(body.first, body.count))
+      }
     }
 
+    const firstPassedOver = passedOver.length === 0 ? 0 : Math.min(...passedOver)
     return this.report(ownIncarnation, completed, firstPassedOver)
   }
 
+  /** Builds the input that tells the engine how far the machine has got. */
   report(ownIncarnation: Incarnation, completed: readonly number[] = [], firstPassedOver = 0): AppliedInput {
     const session = this.sessions.get(ownIncarnation)?.index ?? 0
-    const { index } = this
-    const timeMs = this.#timeMs
-    const { openCommandsMax, timeOfDay } = this
+    const { index, openCommandsMax, timeOfDay } = this
 
     return {
       type: 'applied',
@@ -308,7 +345,7 @@ export class ModelMachine {
       completed,
       firstPassedOver,
       openCommandsMax,
-      timeMs,
+      timeMs: this.#timeMs,
       nextTimerMs: null,
       isUpgradeHeld: this.words.lastIndexOf('hold') > this.words.lastIndexOf('release'),
       timeOfDay,
@@ -325,16 +362,15 @@ export class ModelMachine {
   /** Restores a snapshot. Any commands of `ownIncarnation` that it contains are reported as completed. */
   restore(bytes: Uint8Array, ownIncarnation: Incarnation): AppliedInput {
     const state = JSON.parse(decoder.decode(bytes))
-    const { index, words: restored, versions, timeOfDay } = state
-    Object.assign(this, { index, words: restored, versions, timeOfDay })
+    this.index = state.index
+    this.words = state.words
+    this.versions = state.versions
+    this.timeOfDay = state.timeOfDay
     this.sessions = new Map(state.sessions)
     this.#timeMs = state.timeMs
 
     const next = this.sessions.get(ownIncarnation)?.next ?? 1
-    return this.report(
-      ownIncarnation,
-      Array.from({ length: next - 1 }, (_, i) => i + 1),
-    )
+    return this.report(ownIncarnation, consecutiveNumbers(1, next - 1))
   }
 
   #applyView({ participants, versions }: EntryBody & { readonly type: 'view' }): void {
@@ -344,16 +380,21 @@ export class ModelMachine {
     }
   }
 
-  /** Returns the number of the first command that was skipped (R10.5), or 0. */
+  /**
+   * Applies a batch, except for duplicates. If an earlier command is missing, the batch is *passed over*
+   * (R10.5), and the result is its first sequence number. Otherwise, the result is 0.
+   */
   #applyCommands(body: EntryBody & { readonly type: 'commands' }): number {
     const session = this.sessions.get(body.origin)
     if (session === undefined || session.index !== body.session) return 0
+
     session.next = Math.max(session.next, body.lowest) // R10.4
 
     for (const [i, word] of decodeWords(body.commands).entries()) {
       const number = body.first + i
       if (number > session.next) return number
       if (number < session.next) continue
+
       session.next += 1
       this.words.push(word)
     }
@@ -398,10 +439,9 @@ function describeNotice(notice: Notice): string {
     case 'left':
       return `left ${describeBallot(notice.ballot)}`
     case 'obstacle': {
-      const { reason } = notice.obstacle
-      return 'missing' in notice.obstacle
-        ? `${reason}: ${notice.obstacle.missing.join(' ') || 'nobody'}`
-        : reason
+      const { obstacle } = notice
+      if (!('missing' in obstacle)) return obstacle.reason
+      return `${obstacle.reason}: ${obstacle.missing.join(' ') || 'nobody'}`
     }
     default:
       return notice.notice

@@ -1,6 +1,9 @@
-// Several engines on a simulated network. A test sets the views, loses messages and slows down disks. Nothing
-// is random. The members of a view receive all messages in the same order. A transcript records what they
-// send.
+// The harness for protocol tests. An *ensemble* is a set of processes, each with a real engine, on a
+// simulated network. Nothing is random, and nothing happens until the test asks for it: the test sets the
+// views, delivers or drops messages, completes disk writes and advances the time.
+//
+// As with Corosync, the members of a view receive its messages in the same order. Commands are plain *words*,
+// which the state machine appends to a list. Everything that the engines send is recorded in a transcript.
 
 import * as assert from 'uvu/assert'
 import type { VoterSet } from '../model/group.ts'
@@ -22,14 +25,14 @@ import {
 } from '../model/limits-and-timeouts.ts'
 import { decodeMessage, encodeMessage } from '../wire/message-bytes.ts'
 import type { Message, Prepare } from '../wire/messages.ts'
-import { Actor, Disk, describeMessage, encodeWord, ModelMachine } from './actor.test-support.ts'
-import * as product from './engine.ts'
+import { Actor, Disk, describeMessage, encodeWord, ModelMachine, toMember } from './actor.test-support.ts'
+import * as realProtocol from './engine.ts'
 import type { Force, Input } from './input.ts'
 import type { Output } from './output.ts'
 import type { EngineOptions } from './state.ts'
 
-/** The protocol's module: the product's own, or a copy with a seeded fault. */
-export type Protocol = typeof product
+/** The protocol's module: the real one, or a copy with a seeded fault. */
+export type Protocol = typeof realProtocol
 
 export interface EnsembleOptions {
   /** A list of node ids implies the policy `majority`. */
@@ -43,6 +46,10 @@ export interface EnsembleOptions {
   readonly timeouts?: Partial<ReplicaTimeouts>
 }
 
+/** Engines that are still sending after this many deliveries, with no time passing, are in a livelock. */
+const deliveriesMax = 10_000
+
+/** The processes that share a view. */
 interface Partition {
   readonly ids: readonly number[]
   readonly ring: RingId
@@ -57,8 +64,8 @@ export function runs(
   highest: number,
   names: readonly string[] = [],
 ): Pick<EngineOptions, 'machineVersions'> {
-  const older = Array.from({ length: highest - lowest }, () => [])
-  return { machineVersions: { lowest, highest, names: [...older, names] } }
+  const olderVersionNames = Array.from({ length: highest - lowest }, () => [])
+  return { machineVersions: { lowest, highest, names: [...olderVersionNames, names] } }
 }
 
 export class Ensemble {
@@ -78,14 +85,16 @@ export class Ensemble {
   reasonFor: (to: number) => LeaveReason = () => 'node-lost'
 
   /** Called for each new engine, before its first step. */
-  onStart: (options: EngineOptions, engine: product.Engine) => void = () => {}
+  onStart: (options: EngineOptions, engine: realProtocol.Engine) => void = () => {}
 
+  /** The simulated time in milliseconds. */
   now = 0
+
   readonly #options: EnsembleOptions
   #partitions: Partition[] = []
-  #rings = 0n
-  #lives = 0
-  #inputs: { readonly actor: Actor; readonly input: Input }[] = []
+  #ringCount = 0n
+  #startCount = 0
+  #pendingInputs: { readonly actor: Actor; readonly input: Input }[] = []
 
   constructor(options: EnsembleOptions) {
     this.#options = options
@@ -117,21 +126,31 @@ export class Ensemble {
   }
 
   /** Starts a process, with its old disk if one is given. */
-  start(id: number, changes: Partial<EngineOptions> = {}, disk = new Disk()): Actor {
-    const { voters: configuredVoters, standbys = [], protocol = product, limits, timeouts } = this.#options
+  start(id: number, overrides: Partial<EngineOptions> = {}, disk = new Disk()): Actor {
+    const {
+      voters: configuredVoters,
+      standbys = [],
+      protocol = realProtocol,
+      limits,
+      timeouts,
+    } = this.#options
     const voters: VoterSet =
       'policy' in configuredVoters ? configuredVoters : { nodeids: configuredVoters, policy: 'majority' }
 
-    this.#lives += 1
-    const incarnation = (id * 1000 + this.#lives) as Incarnation
+    // Incarnations and store ids are unique to each start, and their leading digits show the process id.
+    this.#startCount += 1
+    const incarnation = (id * 1000 + this.#startCount) as Incarnation
+    const storeId = (id * 1_000_000 + this.#startCount) as StoreId
+
+    const member = toMember(id)
     const machine = new ModelMachine()
     const stored = disk.load(machine, incarnation)
 
     const options: EngineOptions = {
-      self: { nodeid: id % 100, pid: id, incarnation },
-      mayVote: voters.nodeids.includes(id % 100) || standbys.includes(id),
+      self: { ...member, incarnation },
+      mayVote: voters.nodeids.includes(member.nodeid) || standbys.includes(id),
       voters,
-      storeId: (id * 1_000_000 + this.#lives) as StoreId,
+      storeId,
       protocolVersions: { lowest: 1, highest: 1 },
       ...runs(1, 1),
       guard: false,
@@ -139,18 +158,19 @@ export class Ensemble {
       timeouts: { ...defaultReplicaTimeouts, ...timeouts },
       limits: { ...defaultReplicaLimits, ...limits },
       messageBytesMax: Number.POSITIVE_INFINITY,
-      ...changes,
+      ...overrides,
       stored,
     }
 
     const engine = new protocol.Engine(options)
     this.onStart(options, engine)
+
     const actor = new Actor(id, engine, machine, disk)
     this.actors.set(id, actor)
     this.#perform(actor, engine.start())
 
-    // The engine needs the cluster time of the restored state. In the product, `replica/` reports it.
-    if (stored !== null) this.#inputs.push({ actor, input: machine.report(incarnation) })
+    // The engine needs the cluster time of the restored state. In production, `replica/` reports it.
+    if (stored !== null) this.#pendingInputs.push({ actor, input: machine.report(incarnation) })
     this.#drain()
     return actor
   }
@@ -162,7 +182,7 @@ export class Ensemble {
     return disk
   }
 
-  /** Replaces processes with new ones with empty disks. */
+  /** Crashes processes, and restarts them with empty disks. */
   restartBlank(...ids: readonly number[]): void {
     for (const id of ids) {
       this.crash(id)
@@ -178,29 +198,26 @@ export class Ensemble {
     const ids = new Set(groups.flat())
     this.#partitions = this.#partitions.filter((partition) => !partition.ids.some((id) => ids.has(id)))
 
-    for (const groupIds of groups) {
-      this.#rings += 1n
-      const partition = {
-        ids: groupIds,
-        ring: { nodeid: groupIds[0] as number, seq: this.#rings },
-        queue: [],
-      }
-      this.#partitions.push(partition)
-
-      const members = groupIds.map((id) => this.actor(id).member)
-      members.sort(compareMembers)
-      const nodeids = [...new Set(members.map(({ nodeid }) => nodeid))]
-      for (const id of groupIds) {
-        const left = this.#leftBefore(id, members)
-        this.step(id, { type: 'view', members, left, ring: partition.ring, nodeids })
-      }
-    }
-
+    for (const memberIds of groups) this.#formPartition(memberIds)
     this.#flush()
   }
 
+  /** Puts the processes on a new ring, and delivers its view to each of them. */
+  #formPartition(ids: readonly number[]): void {
+    this.#ringCount += 1n
+    const ring = { nodeid: ids[0] as number, seq: this.#ringCount }
+    this.#partitions.push({ ids, ring, queue: [] })
+
+    const members = ids.map((id) => this.actor(id).member).sort(compareMembers)
+    const nodeids = [...new Set(members.map(({ nodeid }) => nodeid))]
+    for (const id of ids) {
+      const left = this.#listDeparted(id, members)
+      this.step(id, { type: 'view', members, left, ring, nodeids })
+    }
+  }
+
   /** Returns the members of the last view of `id` that are missing in `next`. */
-  #leftBefore(id: number, next: readonly Member[]): Departed[] {
+  #listDeparted(id: number, next: readonly Member[]): Departed[] {
     const before = this.actor(id).state.view?.members ?? []
     const left = before.filter((member) => !next.some((other) => sameMember(other, member)))
     return left.map((member) => ({ ...member, reason: this.reasonFor(id) }))
@@ -233,6 +250,7 @@ export class Ensemble {
     this.#flush()
   }
 
+  /** Submits words at a member, as one batch. */
   submit(id: number, ...commands: readonly string[]): void {
     const actor = this.actor(id)
     for (const word of commands) {
@@ -252,26 +270,27 @@ export class Ensemble {
     this.input(id, { type: 'change', change: { from: this.actor(id).state.voters.nodeids, to } })
   }
 
+  /** Like `step`, but then flushes the engine, so that it emits the outputs that it has batched. */
   input(id: number, input: Input): void {
     this.step(id, input)
     this.step(id, { type: 'flush' })
   }
 
   /** Delivers messages until none is in flight, or until `count` were delivered. No time passes meanwhile. */
-  deliver(count = 10_000): void {
+  deliver(count = deliveriesMax): void {
     for (let delivered = 0; delivered < count; delivered++) {
-      const partition = this.#partitions.find(({ queue }) => queue.length > 0)
+      const partition = this.#findBusyPartition()
       if (partition === undefined) return
       this.#deliverNext(partition)
     }
 
-    if (count === 10_000) throw new Error('The engines send messages without end')
+    if (count === deliveriesMax) throw new Error('The engines never stop sending messages')
   }
 
   /** Delivers all messages before the first one for which `matches` returns true. */
   deliverUntil(matches: (message: Message, from: number) => boolean): void {
     for (;;) {
-      const partition = this.#partitions.find(({ queue }) => queue.length > 0)
+      const partition = this.#findBusyPartition()
       const next = partition?.queue[0]
       if (partition === undefined || next === undefined) throw new Error('The expected message was not sent')
       if (matches(next.message, next.from)) return
@@ -283,17 +302,24 @@ export class Ensemble {
   pass(ms: number): void {
     const untilMs = this.now + ms
     this.deliver()
-    while (this.#fireNext(untilMs)) this.deliver()
+    while (this.#fireNextTimer(untilMs)) this.deliver()
     this.now = untilMs
   }
 
   /** Like `pass`, but each message takes `latencyMs` to deliver. The next message waits until then. */
   passSlowly(ms: number, latencyMs: (message: Message) => number): void {
-    for (const untilMs = this.now + ms; this.now < untilMs; ) {
-      const partition = this.#partitions.find(({ queue }) => queue.length > 0)
+    const untilMs = this.now + ms
+
+    while (this.now < untilMs) {
+      const partition = this.#findBusyPartition()
       const next = partition?.queue[0]
+
+      // While no message is in flight, time advances by one millisecond per iteration.
       const arrivalMs = this.now + (next === undefined ? 1 : latencyMs(next.message))
-      while (this.#fireNext(arrivalMs));
+      while (this.#fireNextTimer(arrivalMs)) {
+        // Unlike in `pass`, nothing is delivered between timers.
+      }
+
       this.now = arrivalMs
       if (partition !== undefined) this.#deliverNext(partition)
     }
@@ -311,7 +337,7 @@ export class Ensemble {
 
   /** Handles an input, and all inputs that follow from its outputs. */
   step(id: number, input: Input): void {
-    this.#inputs.push({ actor: this.actor(id), input })
+    this.#pendingInputs.push({ actor: this.actor(id), input })
     this.#drain()
   }
 
@@ -323,8 +349,8 @@ export class Ensemble {
   }
 
   /**
-   * Returns a PREPARE of `from` that `to` accepts. It names the ring of the view, and a ballot above all that
-   * `to` has seen.
+   * Returns a PREPARE from `from` that `to` will accept, because it names the current ring and a higher
+   * ballot than `to` has seen.
    */
   prepareFor(to: number, from: number): Prepare {
     const { view, group, voters, highestBallotNumber } = this.actor(to).state
@@ -343,7 +369,7 @@ export class Ensemble {
    * Advances `now` to the next deadline of any engine, and tells the engine. Returns false if none is due by
    * `untilMs`.
    */
-  #fireNext(untilMs: number): boolean {
+  #fireNextTimer(untilMs: number): boolean {
     const runningActors = [...this.actors.values()].filter(({ hung }) => !hung)
     runningActors.sort((a, b) => a.engine.deadlineMs - b.engine.deadlineMs)
     const [next] = runningActors
@@ -352,6 +378,11 @@ export class Ensemble {
     this.now = Math.max(this.now, next.engine.deadlineMs)
     this.input(next.id, { type: 'time' })
     return true
+  }
+
+  /** Returns the first partition with a message in flight. */
+  #findBusyPartition(): Partition | undefined {
+    return this.#partitions.find(({ queue }) => queue.length > 0)
   }
 
   #partitionOf(id: number): Partition {
@@ -370,18 +401,25 @@ export class Ensemble {
     if (!decoded.ok) throw new Error(`A message cannot be decoded: ${decoded.reason}`)
 
     const { message, incarnation } = decoded
-    const from = { nodeid: next.from % 100, pid: next.from, incarnation }
+    const from = { ...toMember(next.from), incarnation }
     for (const id of ids) {
       if (!this.actors.has(id) || this.lose(id, next.from, message)) continue
       this.step(id, { type: 'message', received: { from, message } })
     }
 
-    for (const id of ids) if (this.actors.has(id)) this.step(id, { type: 'flush' })
+    for (const id of ids) {
+      if (this.actors.has(id)) this.step(id, { type: 'flush' })
+    }
   }
 
+  /** Feeds the pending inputs to their engines until none is left. Inputs for a hung process are dropped. */
   #drain(): void {
-    for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      if (!next.actor.hung) this.#perform(next.actor, next.actor.engine.step(next.input, this.now))
+    for (;;) {
+      const pending = this.#pendingInputs.shift()
+      if (pending === undefined) return
+
+      const { actor, input } = pending
+      if (!actor.hung) this.#perform(actor, actor.engine.step(input, this.now))
     }
   }
 
@@ -394,7 +432,7 @@ export class Ensemble {
       }
 
       const input = actor.perform(output, (line) => this.transcript.push(line))
-      if (input !== null) this.#inputs.push({ actor, input })
+      if (input !== null) this.#pendingInputs.push({ actor, input })
     }
   }
 
@@ -402,7 +440,10 @@ export class Ensemble {
     const { self, group } = actor.state
     const bytes = encodeMessage({ incarnation: self.incarnation, group: group?.random ?? 0 }, message)
     this.transcript.push(`${actor.id}: ${describeMessage(message)}`)
-    this.#partitions.find(({ ids }) => ids.includes(actor.id))?.queue.push({ from: actor.id, bytes, message })
+
+    // The message is lost if the sender's partition was dissolved.
+    const partition = this.#partitions.find(({ ids }) => ids.includes(actor.id))
+    partition?.queue.push({ from: actor.id, bytes, message })
   }
 }
 

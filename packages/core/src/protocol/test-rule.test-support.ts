@@ -7,7 +7,8 @@ import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
 import type { Protocol } from './ensemble.test-support.ts'
 
 /**
- * `scenario` runs an ensemble with the given protocol. Without an argument, it uses the product's protocol.
+ * Adds two tests. The first calls `scenario` without an argument, which selects the real protocol, and must
+ * pass. The second passes it a copy of the protocol with the fault, and expects it to fail.
  */
 export function testRule(
   test: Test,

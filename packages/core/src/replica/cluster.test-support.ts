@@ -26,10 +26,12 @@ export const counter = defineMachine({
     reset(state) {
       state.value = 0
     },
+    /** Fails after it has changed the state, so that the change must be rolled back. */
     crash(state, by: number): never {
       state.value -= by
       throw new Error('a bug')
     },
+    /** Overflows the stack. */
     recurse: (_state, depth: number): number => 1 + recurseForever(depth),
   },
 })
@@ -39,7 +41,7 @@ const recurseForever = (depth: number): number => 1 + recurseForever(depth + 1)
 export type CounterReplica = Replica<typeof counter>
 
 /** Timeout for a hung test. No single step takes this long, even on a busy host. */
-const timeoutMs = 120_000
+const hangTimeoutMs = 120_000
 
 export class Cluster {
   readonly network: MemoryNetwork
@@ -59,7 +61,7 @@ export class Cluster {
       voters: this.nodes,
       ...options,
       // Reads wait for a majority, however slow the host is.
-      timeouts: { noQuorumMs: timeoutMs, ...options.timeouts },
+      timeouts: { noQuorumMs: hangTimeoutMs, ...options.timeouts },
     })
 
     this.#opened.push(replica)
@@ -80,7 +82,7 @@ export class Cluster {
   }
 }
 
-/** Runs a test on a new cluster, and closes it afterwards. */
+/** Wraps a test so that it runs on a new cluster, which is closed afterwards. */
 export function onCluster(run: (cluster: Cluster) => Promise<void>, nodes?: readonly number[]) {
   return async (): Promise<void> => {
     const cluster = new Cluster(nodes)

@@ -1,4 +1,5 @@
-// A machine that stores seats in a `Table`, and a replicated state that applies the commands of process 1.
+// A fixture for testing tables inside a replicated state. The machine stores seats in a `Table`, and
+// `BoxOffice.act` lets a test run any code as if it were a reducer.
 
 import { Rejection } from '../../errors.ts'
 import { defineMachine } from '../define/define-machine.ts'
@@ -31,6 +32,7 @@ export const acts: Act[] = []
 
 export const seat = (holder: string): Seat => ({ holder, tags: [] })
 
+/** A sale to `nobody` is rejected only after the writes, so that they must be rolled back. */
 function sell(state: DraftState<Box>, input: { seat: string; holder: string }): number {
   state.sold += 1
   state.seats.set(input.seat, seat(input.holder))
@@ -49,6 +51,7 @@ export const box = defineMachine({
   },
 })
 
+/** A replicated state in which process 1 has a session, and submits all commands. */
 export class BoxOffice extends TestGroup<StateOf<typeof box>> {
   constructor(guard = true) {
     super(box, { guard })
@@ -64,8 +67,8 @@ export class BoxOffice extends TestGroup<StateOf<typeof box>> {
     return [...this.seats].map(([key]) => key)
   }
 
-  submit(...sent: readonly Submitted[]): Applied {
-    return this.applyCommands(sent)
+  submit(...batch: readonly Submitted[]): Applied {
+    return this.applyCommands(batch)
   }
 
   sell(...seats: readonly string[]): Applied {
@@ -77,7 +80,12 @@ export class BoxOffice extends TestGroup<StateOf<typeof box>> {
    * outcome if the command is rejected. Throws an error if the command fails.
    */
   act(...steps: readonly Act[]): unknown {
-    const index = acts.push((state, context) => steps.map((act) => act(state, context)).at(-1)) - 1
+    const index = acts.length
+    acts.push((state, context) => {
+      const results = steps.map((step) => step(state, context))
+      return results.at(-1)
+    })
+
     const [outcome] = throwFailure(this.submit(['act', index])).outcomes
     return outcome?.type === 'result' ? outcome.result : outcome
   }

@@ -1,9 +1,20 @@
-// A naive model of a table: a Map that is sorted at each access. Table and model share the interface `Rows`.
+// A reference model for `Table`: a plain Map that is sorted on every access. Both implement `Rows`, so that a
+// test can run the same operations on each and compare the results.
 
 import { decode } from '../data/decode.ts'
 import { encode } from '../data/encode.ts'
 import type { TableRange } from './table.ts'
 import type { IndexKey } from './table-indexes.ts'
+
+interface ScanOptions {
+  readonly reverse?: boolean | undefined
+  readonly limit?: number | undefined
+}
+
+interface IndexItem<Value> {
+  readonly indexKey: IndexKey
+  readonly entry: [string, Value]
+}
 
 /** The methods of a table, without `readonly` for its values. */
 export interface Rows<Value> {
@@ -19,15 +30,16 @@ export interface Rows<Value> {
   last(): [string, Value] | undefined
   range(range?: TableRange): Iterable<[string, Value]>
   count(range: Pick<TableRange, 'from' | 'below'>): number
-  prefix(prefix: string, part?: { reverse?: boolean; limit?: number }): Iterable<[string, Value]>
+  prefix(prefix: string, options?: { reverse?: boolean; limit?: number }): Iterable<[string, Value]>
 }
 
 /** The methods of a table that find entries by an index. They accept any string as the index's name. */
 export interface Indexed<Value> {
   whereRange(index: string, range?: TableRange<IndexKey>): Iterable<[string, Value]>
-  where(index: string, key: IndexKey, part: { reverse: boolean; limit: number }): Iterable<[string, Value]>
+  where(index: string, key: IndexKey, options: { reverse: boolean; limit: number }): Iterable<[string, Value]>
 }
 
+/** For each index, a function that returns the keys under which a value is listed. */
 export type NaiveIndexes<Value> = Readonly<
   Record<string, (value: Value) => IndexKey | readonly IndexKey[] | undefined>
 >
@@ -54,14 +66,16 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
   }
 
   set(key: string, value: Value): void {
-    for (const keyOf of Object.values(this.#indexes)) keyOf(value)
-    this.#map.set(key, decode(encode(value)) as Value)
+    // The keys are not needed yet, but an index function that throws must fail the write, as in a real table.
+    for (const computeKeys of Object.values(this.#indexes)) computeKeys(value)
+
+    this.#map.set(key, clone(value))
   }
 
   update(key: string, change: (value: Value) => Value | undefined): Value | undefined {
     if (!this.has(key)) return undefined
 
-    const draft = decode(encode(this.get(key))) as Value
+    const draft = clone(this.get(key) as Value)
     this.set(key, change(draft) ?? draft)
     return this.get(key)
   }
@@ -86,51 +100,49 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
     return this.#sorted().at(-1)
   }
 
-  range({ from = '', below, reverse = false, limit }: TableRange = {}): Iterable<[string, Value]> {
+  range({ from = '', below, ...options }: TableRange = {}): Iterable<[string, Value]> {
     const matches = this.#sorted().filter(([key]) => key >= from && (below === undefined || key < below))
-    return (reverse ? matches.reverse() : matches).slice(0, limit)
+    return orderAndLimit(matches, options)
   }
 
   count(range: TableRange): number {
     return [...this.range(range)].length
   }
 
-  prefix(
-    prefix: string,
-    { reverse = false, limit }: { reverse?: boolean; limit?: number } = {},
-  ): Iterable<[string, Value]> {
+  prefix(prefix: string, options: ScanOptions = {}): Iterable<[string, Value]> {
     const matches = this.#sorted().filter(([key]) => key.startsWith(prefix))
-    return (reverse ? matches.reverse() : matches).slice(0, limit)
+    return orderAndLimit(matches, options)
   }
 
-  where(
-    index: string,
-    key: IndexKey,
-    { reverse, limit }: { reverse: boolean; limit: number },
-  ): Iterable<[string, Value]> {
-    const matches = this.#items(index).filter(([indexKey]) => indexKey === key)
-    return (reverse ? matches.reverse() : matches).slice(0, limit).map(([, entry]) => entry)
+  where(index: string, key: IndexKey, options: ScanOptions): Iterable<[string, Value]> {
+    const matches = this.#buildIndex(index).filter(({ indexKey }) => indexKey === key)
+    return orderAndLimit(matches, options).map(({ entry }) => entry)
   }
 
   whereRange(
     index: string,
-    { from, below, reverse, limit }: TableRange<IndexKey> = {},
+    { from, below, ...options }: TableRange<IndexKey> = {},
   ): Iterable<[string, Value]> {
-    const matches = this.#items(index).filter(
-      ([indexKey]) =>
+    const matches = this.#buildIndex(index).filter(
+      ({ indexKey }) =>
         (from === undefined || compareKeys(indexKey, from) >= 0) &&
         (below === undefined || compareKeys(indexKey, below) < 0),
     )
-    return (reverse ? matches.reverse() : matches).slice(0, limit).map(([, entry]) => entry)
+    return orderAndLimit(matches, options).map(({ entry }) => entry)
   }
 
-  /** Returns each index key with its entry, in order. */
-  #items(index: string): [IndexKey, [string, Value]][] {
-    const items = this.#sorted().flatMap((entry): [IndexKey, [string, Value]][] => {
-      const keys = this.#indexes[index]?.(entry[1]) ?? []
-      return [...new Set([keys].flat() as IndexKey[])].map((indexKey) => [indexKey, entry])
+  /**
+   * Builds an index from scratch. The sort is stable, so items with the same index key stay in table order.
+   */
+  #buildIndex(index: string): IndexItem<Value>[] {
+    const items = this.#sorted().flatMap((entry) => {
+      const [, value] = entry
+      const keyOrKeys = this.#indexes[index]?.(value) ?? []
+      const distinctKeys = new Set([keyOrKeys].flat() as IndexKey[])
+      return [...distinctKeys].map((indexKey) => ({ indexKey, entry }))
     })
-    return items.sort(([a], [b]) => compareKeys(a, b))
+
+    return items.sort((a, b) => compareKeys(a.indexKey, b.indexKey))
   }
 
   #sorted(): [string, Value][] {
@@ -138,6 +150,16 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
   }
 }
 
+function clone<Value>(value: Value): Value {
+  return decode(encode(value)) as Value
+}
+
+function orderAndLimit<Item>(items: Item[], { reverse, limit }: ScanOptions): Item[] {
+  const ordered = reverse ? items.toReversed() : items
+  return ordered.slice(0, limit)
+}
+
+/** Orders keys by the name of their type first, and then by value. */
 function compareKeys(a: IndexKey, b: IndexKey): number {
   if (typeof a !== typeof b) return typeof a < typeof b ? -1 : 1
   if (a < b) return -1

@@ -6,7 +6,10 @@ import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
 
 export const voters: VoterSet = { nodeids: [1, 2], policy: 'votequorum' }
 
-/** Two voters that have committed the word `both`. */
+/** Time for the protocol to react to an event. */
+const settleMs = 1000
+
+/** Creates two voters that have committed the word `both`. */
 export function pair(protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.started({ voters, protocol }, 1, 2)
 
@@ -20,17 +23,17 @@ export function pair(protocol?: Protocol): Ensemble {
   return ensemble
 }
 
-/** Forms a ring of each list of nodes, and lets a second pass. */
+/** Forms a quorate ring from each list of nodes, and lets the group settle. */
 export function meet(ensemble: Ensemble, ...rings: readonly (readonly number[])[]): void {
   ensemble.view(...rings)
   for (const ids of rings) ensemble.quorum(ids, true)
-  ensemble.pass(1000)
+  ensemble.pass(settleMs)
 }
 
-/** Reports to member `id` that a node was fenced, and lets a second pass. */
+/** Reports to member `id` that a node was fenced, and lets the group settle. */
 export function fence(ensemble: Ensemble, id: number, nodeid: number, agoMs = 0): void {
   ensemble.input(id, { type: 'fenced', nodeid, agoMs })
-  ensemble.pass(1000)
+  ensemble.pass(settleMs)
 }
 
 export const isPrimary = (ensemble: Ensemble, id: number): boolean => ensemble.actor(id).state.active

@@ -1,5 +1,10 @@
-import { setImmediate as turn } from 'node:timers/promises'
+// Virtual clocks that make tests of real replicas independent of the host's speed.
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Clock } from '../../ports/clock.ts'
+
+/** An arbitrary date in September 2026. */
+const wallStartMs = 1_790_000_000_000
 
 interface Timer {
   readonly atMs: number
@@ -16,7 +21,7 @@ abstract class SteppedClock implements Clock {
   }
 
   wallMs(): number {
-    return 1_790_000_000_000 + this.nowMs
+    return wallStartMs + this.nowMs
   }
 
   setTimer(delayMs: number, fire: () => void): () => void {
@@ -26,11 +31,9 @@ abstract class SteppedClock implements Clock {
   }
 }
 
-/**
- * A clock that advances only when nothing else happens, so that a run does not depend on the speed of the
- * host.
- */
+/** A clock that the test advances whenever the replicas have nothing else to do. */
 export class IdleClock extends SteppedClock {
+  /** Jumps to the earliest timer and fires it. At least one timer must be set. */
   advance(): void {
     const next = [...this.timers].reduce((first, timer) => (timer.atMs < first.atMs ? timer : first))
     this.timers.delete(next)
@@ -59,13 +62,21 @@ export class TurnClock extends SteppedClock {
     this.#isRunning = true
 
     while (this.timers.size > 0) {
-      await turn()
+      await nextTurn()
       this.nowMs += turnMs
-      for (const timer of [...this.timers]) {
-        if (timer.atMs <= this.nowMs && this.timers.delete(timer)) timer.fire()
-      }
+      this.#fireDueTimers()
     }
 
     this.#isRunning = false
+  }
+
+  #fireDueTimers(): void {
+    // A callback may set timers, which wait for the next turn, or cancel timers, which must then not fire.
+    for (const timer of [...this.timers]) {
+      if (timer.atMs > this.nowMs || !this.timers.has(timer)) continue
+
+      this.timers.delete(timer)
+      timer.fire()
+    }
   }
 }
