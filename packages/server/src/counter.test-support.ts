@@ -10,6 +10,7 @@ import { defineService, operationsOf } from './index.ts'
 import { DevGroup, type DevOptions } from './node/dev-group.ts'
 import { strict } from './service/schemas.ts'
 
+/** `most` is the highest value that the counter may reach. */
 const settings = z.object({ most: z.number().int().default(1_000) })
 
 export const counter = defineMachine({
@@ -28,8 +29,9 @@ export const counter = defineMachine({
   },
 })
 
-const value = z.object({ value: z.number() })
+const counterValue = z.object({ value: z.number() })
 
+/** Adds the service's hand-written HTTP routes. */
 export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): void {
   app.post(
     '/value',
@@ -38,7 +40,7 @@ export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): 
         summary: 'Increases the counter',
         headers: idempotencyHeaders,
         body: strict({ by: z.number().int() }),
-        response: { 200: value, ...failures },
+        response: { 200: counterValue, ...failures },
       },
       ...allow('client'),
     },
@@ -51,13 +53,14 @@ export function counterRoutes(app: Routes, { run }: RouteHost<typeof counter>): 
       schema: {
         summary: 'Returns the counter',
         querystring: stale,
-        response: { 200: value, ...failures },
+        response: { 200: counterValue, ...failures },
       },
       ...allow('reader'),
     },
     (_, reply) => run(reply, (call) => call.read(({ value }) => ({ value }))),
   )
 
+  // Simulates a bug in a handler, whose error message must not reach the client.
   app.get('/broken', { ...allow('operator') }, () => {
     throw new Error('secret')
   })
@@ -74,7 +77,7 @@ export const counterService = defineService({
       role: 'reader',
       waits: true,
       input: z.void(),
-      result: value,
+      result: counterValue,
       async run(_, call) {
         await call.until(({ value }) => value > 0, Boolean)
         return call.read((state) => state)
@@ -90,5 +93,6 @@ export type CounterGroup = DevGroup<typeof counter>
 /** Limits that only a hanging request exceeds, however slow the host is. */
 export const patientLimits = { deadlineMs: 60_000 }
 
+/** Starts the service on a group of in-process nodes. */
 export const openCounters = (options: DevOptions = {}): Promise<CounterGroup> =>
   DevGroup.open(counterService, { log: null, limits: patientLimits, ...options })

@@ -21,6 +21,7 @@ await serve({
       },
     }),
   examples: (urls, token) => {
+    // Lets a test provoke an error after the nodes have started.
     if (process.argv.includes('fail')) throw new Error('The examples have failed')
     return [`curl -H "authorization: Bearer ${token}" ${urls[0]}/greeting`]
   },

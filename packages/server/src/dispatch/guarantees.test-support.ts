@@ -1,5 +1,9 @@
-// A bank service that defines each operation in its short and its long form, along with the deployments that
-// run it and the adapters that call it.
+// Fixtures for checking that the dispatcher gives the same guarantees however an operation is defined,
+// deployed and called.
+//
+// The bank service defines its main operations twice: in shorthand (`pay`), and in the long form with an
+// explicit handler (`payLong`). `deployments` lists the ways to run the service, and `adapters` the ways to
+// call it.
 
 import { randomUUID } from 'node:crypto'
 import { text } from 'node:stream/consumers'
@@ -19,9 +23,22 @@ import {
   type ServiceNode,
 } from '../index.ts'
 
-/** Records how often a payment was parsed, and which tokens `authenticate` received. */
-export const seen = { parses: 0, tokens: new Set<string>(), payLate: async (): Promise<unknown> => null }
+/** Lets tests observe what happens inside the service. */
+export const seen = {
+  /** Number of times that a payment was parsed. */
+  parses: 0,
 
+  /** The tokens that `authenticate` received. */
+  tokens: new Set<string>(),
+
+  /** Submits the payment of the last `giveUp` call, after that call has already failed. */
+  payLate: async (): Promise<unknown> => null,
+}
+
+/** A payment of this amount triggers a bug in the reducer. */
+const unluckyCents = 1_300
+
+/** Parsing is deliberately not repeatable: it generates an id, and converts euros to cents. */
 const payment = z.object({
   account: z.string(),
   id: z.string().default(randomUUID),
@@ -48,13 +65,15 @@ const machine = defineMachine({
     pay({ accounts }, { account, amount }, ctx) {
       const cents = (accounts.get(account)?.cents ?? 0) + amount
       if (cents < 0) throw ctx.rejection('overdrawn')
-      if (amount === 1_300) throw new Error('A bug')
+      if (amount === unluckyCents) throw new Error('A bug')
 
       accounts.set(account, { cents, pin: 1234 })
       ctx.emit(account)
       return { cents, pin: 1234 }
     },
-    post: ({ tasks }, task) => void tasks.push(task),
+    post({ tasks }, task) {
+      tasks.push(task)
+    },
     claim({ tasks }, _, ctx) {
       if (tasks.length === 0) throw ctx.rejection('empty')
       return tasks.shift() as string
@@ -63,19 +82,29 @@ const machine = defineMachine({
 })
 
 const define = operationsOf<typeof machine, number>()
+
+/** Omits the account's `pin`, which therefore must never reach a client. */
 const balance = z.object({ cents: z.int() })
-const names = ({ account }: { readonly account: string }) => ({ accounts: account })
-const paying = { role: 'client', names, audit: ['account'], result: balance } as const
-const retry = {
+
+/** Tells the dispatcher which name to check against the prefixes of the caller's token. */
+const accountNames = ({ account }: { readonly account: string }) => ({ accounts: account })
+
+const payOptions = { role: 'client', names: accountNames, audit: ['account'], result: balance } as const
+
+const retryUntilPosted = {
   on: 'empty',
   when: ({ tasks }: { readonly tasks: readonly string[] }) => tasks.length > 0,
 } as const
-const owner = z.object({ account: z.string() })
 
-/** The versions whose `setup` has not been undone, on all nodes. */
+const accountInput = z.object({ account: z.string() })
+
+/** The service version of each `setup` call, on any node, that has not been cleaned up yet. */
 export const setUp: number[] = []
 
-/** Everything in which two versions differ, although they declare the same names. */
+/**
+ * Returns hooks that reveal which version of the service is active, by its tokens, its metric and its
+ * context.
+ */
 const versionHooks = (version: number) => ({
   authenticate(token: string) {
     seen.tokens.add(token)
@@ -96,16 +125,16 @@ export const bank = defineService({
   ...versionHooks(1),
   commands: {
     post: 'client',
-    pay: paying,
+    pay: payOptions,
     payLong: define.command({
-      ...paying,
+      ...payOptions,
       input: payment,
       run: (input, call) => call.submit.pay({ ...input }),
     }),
-    claim: { role: 'client', retry },
+    claim: { role: 'client', retry: retryUntilPosted },
     claimLong: define.command({
       role: 'client',
-      retry,
+      retry: retryUntilPosted,
       input: z.void(),
       result: z.string(),
       run: (_, call) => call.submit.claim(),
@@ -131,14 +160,14 @@ export const bank = defineService({
     }),
   },
   queries: {
-    balance: query(owner, ({ accounts }, { account }) => accounts.get(account), {
-      names,
+    balance: query(accountInput, ({ accounts }, { account }) => accounts.get(account), {
+      names: accountNames,
       result: balance.optional(),
     }),
     balanceLong: define.query({
       role: 'reader',
-      names,
-      input: owner,
+      names: accountNames,
+      input: accountInput,
       result: balance.optional(),
       run: ({ account }, call) => call.read(({ accounts }) => accounts.get(account)),
     }),
@@ -193,6 +222,7 @@ const nextBank = defineService({
   ...versionHooks(2),
 })
 
+/** A neighbour of the bank in the combined service. It authenticates no users. */
 const vault = defineService({
   machine,
   commands: { pay: 'client' },
@@ -200,6 +230,8 @@ const vault = defineService({
   watches: { size: () => 0 },
   events: 'reader',
 })
+
+/** Another neighbour, whose user has the same name as the bank's user but a different token. */
 const desk = defineService({
   ...vault.definition,
   machine,
@@ -222,14 +254,32 @@ export const deployments: Readonly<Record<string, readonly [first: Service, next
   'combined, during an upgrade': [combined, nextCombined],
 }
 
+interface AuditRecord {
+  readonly url: string
+  readonly status?: number
+  readonly body?: object
+}
+
+/** Returns a logger that appends its audit records to `records`, and discards everything else. */
+function createAuditLogger(records: AuditRecord[]) {
+  const write = (line: string): void => {
+    const { audit } = JSON.parse(line)
+    if (audit) records.push(...[audit].flat())
+  }
+  return pino({}, { write })
+}
+
+/**
+ * Starts a group that runs `first`, and upgrades node 1 to `next` if there is one. Each role gets a token
+ * with the role's name, and the token `tenant` is restricted to the accounts under `own/`.
+ */
 export async function deploy(first: Service, next?: Service) {
-  const audit: { readonly url: string; readonly status?: number; readonly body?: object }[] = []
-  const log = pino({}, { write: (line) => void audit.push(...[JSON.parse(line).audit ?? []].flat()) })
+  const audit: AuditRecord[] = []
   const group = await DevGroup.open(first, {
-    log,
+    log: createAuditLogger(audit),
     limits: patientLimits,
     insecure: false,
-    callMemoryBytesMax: 2 ** 27,
+    callMemoryBytesMax: 128 * 1024 * 1024,
   })
 
   for (const role of ['reader', 'client', 'operator'] as const) {
@@ -266,7 +316,7 @@ export const post = (
     signal,
   })
 
-/** Returns the result, or else the code and the outcome. */
+/** Returns the result in a response body, or a string with its error's code and outcome. */
 function summarize(json: string): unknown {
   const { result, error } = JSON.parse(json)
   return error === undefined ? result : `${error.code} ${error.outcome ?? ''}`.trim()
@@ -274,8 +324,14 @@ function summarize(json: string): unknown {
 
 /** Each adapter sends a command or query once, without retries. */
 export const adapters = {
-  http: async (call: RawCall) => summarize(await (await post(call)).text()),
-  webSocket: async (call: RawCall) => summarize(await text((await openers.webSocket(call)).body)),
+  async http(call: RawCall) {
+    const response = await post(call)
+    return summarize(await response.text())
+  },
+  async webSocket(call: RawCall) {
+    const { body } = await openers.webSocket(call)
+    return summarize(await text(body))
+  },
 }
 
 /** Each opener resolves as soon as the response starts, so that its body can be streamed. */

@@ -1,4 +1,5 @@
-// A service for the tests of derived routes. It keeps notes, which can have a value of any type.
+// A service for testing the routes that the server derives from a service definition. It stores notes with
+// values of any type, and has several operations that exist only to exercise an edge case.
 
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'
@@ -6,7 +7,8 @@ import { allow } from '../adapters/http/access.ts'
 import { defineService } from '../service/define-service.ts'
 import { query } from '../service/shorthand.ts'
 
-const typed = z.object({
+/** Types that JSON cannot represent directly. */
+const nonJsonValues = z.object({
   date: z.date(),
   bigint: z.bigint(),
   bytes: z.instanceof(Uint8Array),
@@ -18,6 +20,7 @@ const typed = z.object({
   ]),
 })
 
+/** Arrays that can be nested to any depth. */
 type Tree = Tree[]
 const tree: z.ZodType<Tree> = z.lazy(() => z.array(tree))
 
@@ -31,7 +34,7 @@ const machine = defineMachine({
     put: z.object({ key: z.string(), value: z.unknown() }),
     remove: z.string(),
     count: z.void(),
-    echo: typed,
+    echo: nonJsonValues,
     climb: tree,
     clear: z.void(),
     hidden: z.void(),
@@ -50,6 +53,8 @@ const machine = defineMachine({
     echo: (_, input) => input,
     climb: (_, input) => input.length,
     clear: ({ notes }) => notes.clear(),
+
+    // The service exposes neither of these, and `unchecked` also lacks an input schema.
     hidden() {},
     unchecked: (_, input: string) => input,
   },
@@ -61,11 +66,12 @@ export const notes = defineService({
     put: 'client',
     remove: 'client',
     count: 'client',
-    echo: { role: 'client', result: typed },
+    echo: { role: 'client', result: nonJsonValues },
     climb: 'client',
     clear: 'operator',
   },
   queries: {
+    // The schema's transform throws if the input is not a URL.
     host: query(
       z.string().transform((text) => new URL(text).host),
       (_, host) => host,
@@ -78,6 +84,8 @@ export const notes = defineService({
   watches: {
     notes: (state) => state.notes,
     keys: query(z.string(), (state, prefix) => [...state.notes.prefix(prefix)].map(([key]) => key)),
+
+    // These two watches have bugs, whose error message must not reach the client.
     eventual: (): unknown => Promise.reject(new Error('secret')),
     fragile({ notes }) {
       if (notes.has('poison')) throw new Error('secret')
@@ -85,6 +93,7 @@ export const notes = defineService({
     },
   },
   events: 'client',
-  routes: (app, { node }) =>
-    void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
+  routes(app, { node }) {
+    app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count })))
+  },
 })

@@ -10,6 +10,7 @@ import {
   type Replica,
   type Transport,
 } from '@quorate/core'
+import type { TransportEvent } from '@quorate/core/ports'
 
 const counter = defineMachine({
   name: 'counter',
@@ -33,11 +34,14 @@ export class Hosts {
   readonly #network: MemoryNetwork
   readonly #disks = new Map<number, MemoryDisk>()
   readonly #running = new Map<number, Counter>()
+
+  /** Every replica that was ever opened, for the final cleanup. */
   readonly #opened: Counter[] = []
-  readonly #off = new Set<number>()
+
+  readonly #poweredOff = new Set<number>()
 
   /** The hosts on which `wait_for_all` denies the quorum. */
-  readonly #waiting = new Set<number>()
+  readonly #waitingForAll = new Set<number>()
 
   private constructor(policy: QuorumPolicy, nodeids: readonly number[]) {
     this.policy = policy
@@ -45,7 +49,7 @@ export class Hosts {
     this.#network = new MemoryNetwork({ nodes: nodeids, quorum: 'before' })
   }
 
-  /** Starts a group, and lets it confirm a write. */
+  /** Starts a group, and commits a first write. */
   static async start(policy: QuorumPolicy, nodeids: readonly number[]): Promise<Hosts> {
     const hosts = new Hosts(policy, nodeids)
     await Promise.all(nodeids.map((nodeid) => hosts.boot(nodeid)))
@@ -71,24 +75,27 @@ export class Hosts {
 
   /** Switches a host on if it is off, and starts its service with this configuration. */
   async boot(nodeid: number, voters = this.nodeids): Promise<void> {
-    if (this.#off.delete(nodeid)) this.#waiting.add(nodeid)
-    if (this.#off.size === 0) this.#waiting.clear()
+    const wasOff = this.#poweredOff.delete(nodeid)
+    if (wasOff) this.#waitingForAll.add(nodeid)
+    if (this.#poweredOff.size === 0) this.#waitingForAll.clear()
     this.#network.restartNode(nodeid)
 
     const disk = this.#disks.get(nodeid) ?? new MemoryDisk()
     this.#disks.set(nodeid, disk)
+
     const replica = await openReplica({
       machine: counter,
       group: 'counter',
-      transport: this.#transport(nodeid),
+      transport: this.#createTransport(nodeid),
       voters,
       policy: this.policy,
       storage: disk.open(),
       timeouts: { noQuorumMs: hangMs },
     })
 
-    // Without listeners, the replica writes these to the process's warnings.
+    // Without listeners, the replica would emit these events as process warnings.
     for (const name of ['warning', 'no-quorum'] as const) replica.on(name, () => {})
+
     this.#running.set(nodeid, replica)
     this.#opened.push(replica)
   }
@@ -114,19 +121,20 @@ export class Hosts {
   }
 
   isWaiting(nodeid: number): boolean {
-    return this.#waiting.has(nodeid)
+    return this.#waitingForAll.has(nodeid)
   }
 
   /**
    * Simulates `pcs quorum unblock`.
    *
-   * @throws {Error} the host is not waiting, so pcs would fail
+   * @throws {Error} if the host is not waiting, in which case pcs fails too
    */
   async unblock(nodeid: number): Promise<void> {
-    if (!this.#waiting.delete(nodeid)) throw new Error('The cluster is not waiting for any nodes')
+    if (!this.isWaiting(nodeid)) throw new Error('The cluster is not waiting for any nodes')
+    this.#waitingForAll.delete(nodeid)
 
     const view = this.replica(nodeid).once('view')
-    this.#network.reform(this.nodeids.filter((host) => !this.#off.has(host)))
+    this.#network.reform(this.nodeids.filter((host) => !this.#poweredOff.has(host)))
     await view
   }
 
@@ -135,25 +143,22 @@ export class Hosts {
   }
 
   #switchOff(nodeid: number): void {
-    this.#off.add(nodeid)
+    this.#poweredOff.add(nodeid)
     this.#network.crashNode(nodeid)
   }
 
-  #transport(nodeid: number): Transport {
+  #createTransport(nodeid: number): Transport {
     const transport = this.#network.node(nodeid)
     return {
       ...transport,
       join: (group, listener, direct) =>
-        transport.join(
-          group,
-          (event) =>
-            listener(
-              'quorate' in event && event.quorate !== null
-                ? { ...event, quorate: !this.#waiting.has(nodeid) }
-                : event,
-            ),
-          direct,
-        ),
+        transport.join(group, (event) => listener(this.#overrideQuorum(nodeid, event)), direct),
     }
+  }
+
+  /** Replaces the network's verdict on quorum: a host is quorate unless it is still waiting for all hosts. */
+  #overrideQuorum(nodeid: number, event: TransportEvent): TransportEvent {
+    if (!('quorate' in event) || event.quorate === null) return event
+    return { ...event, quorate: !this.isWaiting(nodeid) }
   }
 }
