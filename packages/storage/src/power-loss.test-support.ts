@@ -1,5 +1,9 @@
-// Simulates what a power loss leaves of the files in a folder. All changes that this process makes to them
-// are recorded. Synced changes survive. Each unsynced change of a name or a sector may survive or be lost.
+// Simulates the effect of a power loss on the files in a folder.
+//
+// `recordDisk` patches `node:fs`, and records every change and sync in the folder as a list of events. A test
+// can cut that list at any point and pass it to `afterPowerLoss`, which replays it. Synced changes always
+// survive. For unsynced changes a *survival rule* decides, and it does so for each sector of a write, which
+// produces torn and reordered writes.
 
 import fs, {
   constants,
@@ -19,6 +23,7 @@ import { dirname, join } from 'node:path'
 export const temporary: string = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
 
 const sectorBytes = 512
+const sectorsPerPage = 8
 
 /** Files have numbers, like inodes. `names` maps each name to the number of its file. */
 export interface DiskContent {
@@ -26,19 +31,36 @@ export interface DiskContent {
   readonly names: ReadonlyMap<string, number>
 }
 
-/** A change to the files. It may be on disk from the moment when it is recorded. */
-type Change =
-  | { readonly kind: 'write'; readonly file: number; readonly at: number; readonly bytes: Buffer }
-  | { readonly kind: 'truncate'; readonly file: number; readonly length: number }
-  /**
-   * `file` gets the name `name`, and loses the name `from`. If `file` is `null`, the name `name` is deleted.
-   */
-  | {
-      readonly kind: 'name'
-      readonly name: string
-      readonly file: number | null
-      readonly from: string | null
-    }
+interface Write {
+  readonly kind: 'write'
+  readonly file: number
+
+  /** Offset in the file. */
+  readonly at: number
+
+  readonly bytes: Buffer
+}
+
+interface Truncation {
+  readonly kind: 'truncate'
+  readonly file: number
+  readonly length: number
+}
+
+/** The creation, renaming or deletion of a file. */
+interface NameChange {
+  readonly kind: 'name'
+  readonly name: string
+
+  /** The file that gets the name, or `null` if the name is deleted. */
+  readonly file: number | null
+
+  /** The file's previous name, if it is renamed. */
+  readonly from: string | null
+}
+
+/** A change may reach the disk at any time after it is recorded. */
+type Change = Write | Truncation | NameChange
 
 export type DiskEvent =
   | Change
@@ -50,18 +72,30 @@ export type DiskEvent =
    */
   | { readonly kind: 'report'; readonly number: number }
 
-/** Returns whether an unsynced change, or one sector of a write, survives. */
+/**
+ * Returns whether an unsynced change, or one sector of a write, survives. Unsynced changes are numbered
+ * from 1.
+ */
 export type SurvivalRule = (changeNumber: number, sector: number) => boolean
 
 export const survivalRules: readonly SurvivalRule[] = [
+  // Nothing, or everything.
   () => false,
   () => true,
+
+  // Every other change.
   (changeNumber) => changeNumber % 2 === 0,
   (changeNumber) => changeNumber % 2 === 1,
+
+  // Every other sector.
   (_, sector) => sector % 2 === 0,
   (_, sector) => sector % 2 === 1,
-  (_, sector) => Math.floor(sector / 8) % 2 === 0,
-  (_, sector) => sector % 8 < 7,
+
+  // Every other page, or all but the last sector of each page.
+  (_, sector) => Math.floor(sector / sectorsPerPage) % 2 === 0,
+  (_, sector) => sector % sectorsPerPage < sectorsPerPage - 1,
+
+  // Arbitrary patterns that differ from one change to the next.
   (changeNumber, sector) => Math.imul(sector + 1, changeNumber + 7) % 5 < 2,
   (changeNumber, sector) => Math.imul(sector + 3, changeNumber + 5) % 3 === 0,
 ]
@@ -98,17 +132,27 @@ export function afterPowerLoss(
     const isSynced = synced.has(event)
     if (!isSynced) changeNumber += 1
     const isOnDisk = isSynced ? alwaysSurvives : (sector: number): boolean => survives(changeNumber, sector)
-    if (event.kind === 'write') files.set(event.file, applyWrite(files.get(event.file), event, isOnDisk))
-    else if (!isOnDisk(0)) continue
-    else if (event.kind === 'truncate') files.set(event.file, resize(files.get(event.file), event.length))
-    else applyNameChange(event, files, names)
+
+    // Only a write can be torn. Other changes are atomic, and count as a single sector.
+    if (event.kind !== 'write' && !isOnDisk(0)) continue
+
+    switch (event.kind) {
+      case 'write':
+        files.set(event.file, applyWrite(files.get(event.file), event, isOnDisk))
+        break
+      case 'truncate':
+        files.set(event.file, resize(files.get(event.file), event.length))
+        break
+      case 'name':
+        applyNameChange(event, files, names)
+    }
   }
 
   return { files, names }
 }
 
 function applyNameChange(
-  { name, file, from }: Extract<Change, { kind: 'name' }>,
+  { name, file, from }: NameChange,
   files: Map<number, Buffer>,
   names: Map<string, number>,
 ): void {
@@ -124,6 +168,7 @@ function applyNameChange(
   if (!files.has(file)) files.set(file, Buffer.alloc(0))
 }
 
+/** Returns the number of the last write that was confirmed, or 0 if there is none. */
 export const lastReport = (events: readonly DiskEvent[]): number =>
   events.reduce((last, event) => (event.kind === 'report' ? Math.max(last, event.number) : last), 0)
 
@@ -135,22 +180,30 @@ function resize(bytes: Buffer | undefined, length: number): Buffer {
   return resizedBytes
 }
 
+/** Returns a file's contents with the surviving sectors of a write. May modify `before` in place. */
 function applyWrite(
   before: Buffer | undefined,
-  { at, bytes }: { readonly at: number; readonly bytes: Buffer },
+  { at, bytes }: Write,
   isOnDisk: (sector: number) => boolean,
 ): Buffer {
+  const writeEnd = at + bytes.length
   let content = before ?? Buffer.alloc(0)
+
+  // Fast path: a synced write is copied in one piece.
   if (isOnDisk === alwaysSurvives) {
-    if (at + bytes.length > content.length) content = resize(content, at + bytes.length)
+    if (writeEnd > content.length) content = resize(content, writeEnd)
     bytes.copy(content, at)
     return content
   }
 
-  for (let from = at; from < at + bytes.length; ) {
-    const to = Math.min(at + bytes.length, from - (from % sectorBytes) + sectorBytes)
-    if (isOnDisk(Math.floor(from / sectorBytes))) {
-      if (to > content.length) content = resize(content, Math.max(to, at + bytes.length))
+  let from = at
+  while (from < writeEnd) {
+    const sector = Math.floor(from / sectorBytes)
+    const to = Math.min(writeEnd, (sector + 1) * sectorBytes)
+
+    if (isOnDisk(sector)) {
+      // The file grows to the end of the whole write, which leaves zeros where new sectors are lost.
+      if (to > content.length) content = resize(content, writeEnd)
       bytes.copy(content, from, from - at, to - at)
     }
     from = to
@@ -175,14 +228,28 @@ export async function recordDisk(
 ): Promise<readonly DiskEvent[]> {
   const content = afterPowerLoss(before, past, alwaysSurvives)
   writeDisk(folder, content)
-  const recorder = new Recorder(folder, content, past)
 
+  const recorder = new Recorder(folder, content, past)
+  const restoreFs = patchFs(recorder)
+  try {
+    await run((number) => recorder.events.push({ kind: 'report', number }))
+    return recorder.events
+  } finally {
+    restoreFs()
+  }
+}
+
+/**
+ * Routes the file system calls of the storage backend through `recorder`. Returns a function that undoes
+ * this.
+ */
+function patchFs(recorder: Recorder): () => void {
   const original = { ...fsPromises }
-  const { rmSync: originalRmSync, truncateSync } = fs
+  const { rmSync: originalRmSync, truncateSync: originalTruncateSync } = fs
 
   Object.assign(fsPromises, {
     open: async (path: string, flags: string | number, mode?: number) =>
-      recorder.opened(path, flags, () => original.open(path, flags, mode)),
+      recorder.open(path, flags, () => original.open(path, flags, mode)),
     rename: (from: string, to: string) => {
       recorder.rename(from, to)
       return original.rename(from, to)
@@ -200,51 +267,56 @@ export async function recordDisk(
     },
     truncateSync: (path: string, length: number) => {
       recorder.truncate(path, length)
-      truncateSync(path, length)
+      originalTruncateSync(path, length)
     },
   })
 
+  // Without this, named imports would still refer to the original functions.
   syncBuiltinESMExports()
 
-  try {
-    await run((number) => recorder.events.push({ kind: 'report', number }))
-    return recorder.events
-  } finally {
+  return () => {
     Object.assign(fsPromises, original)
-    Object.assign(fs, { rmSync: originalRmSync, truncateSync })
+    Object.assign(fs, { rmSync: originalRmSync, truncateSync: originalTruncateSync })
     syncBuiltinESMExports()
   }
 }
 
+/** Turns file system calls in one folder into events. */
 class Recorder {
   readonly events: DiskEvent[]
   readonly #folder: string
-  readonly #files: Map<string, number>
-  #count: number
+  readonly #fileNumbers: Map<string, number>
+  #nextFileNumber: number
 
   constructor(folder: string, { files, names }: DiskContent, past: readonly DiskEvent[]) {
     this.events = [...past]
     this.#folder = folder
-    this.#files = new Map(names)
-    this.#count = Math.max(...files.keys()) + 1
+    this.#fileNumbers = new Map(names)
+    this.#nextFileNumber = Math.max(...files.keys()) + 1
   }
 
-  async opened(path: string, flags: string | number, open: () => Promise<FileHandle>): Promise<FileHandle> {
-    if (path === this.#folder) return this.#watch(await open(), ({ kind }) => kind === 'name', false)
+  /** Opens a file or the folder itself, and instruments the handle. Other paths are opened unchanged. */
+  async open(
+    path: string,
+    flags: string | number,
+    openHandle: () => Promise<FileHandle>,
+  ): Promise<FileHandle> {
+    // Syncing a folder makes its names durable, whereas syncing a file covers only that file's contents.
+    if (path === this.#folder) {
+      const folderHandle = await openHandle()
+      this.#recordSyncs(folderHandle, ({ kind }) => kind === 'name')
+      return folderHandle
+    }
 
     const name = this.#relativeName(path)
-    if (name === undefined) return open()
-    if (flags === 'w') this.#create(name)
+    if (name === undefined) return openHandle()
+    if (flags === 'w') this.#createOrTruncate(name)
 
-    const file = this.#files.get(name) as number
-    const syncsWrites = typeof flags === 'number' && (flags & constants.O_DSYNC) === constants.O_DSYNC
-
-    return this.#watch(
-      await open(),
-      (event) => 'file' in event && event.kind !== 'name' && event.file === file,
-      syncsWrites,
-      file,
-    )
+    const file = this.#fileNumbers.get(name) as number
+    const handle = await openHandle()
+    this.#recordSyncs(handle, (event) => changesContents(event, file))
+    this.#recordWrites(handle, file, flags)
+    return handle
   }
 
   rename(from: string, to: string): void {
@@ -252,81 +324,78 @@ class Recorder {
     const name = this.#relativeName(to)
     if (oldName === undefined || name === undefined) return
 
-    const file = this.#files.get(oldName) as number
-    this.#files.delete(oldName)
-    this.#files.set(name, file)
+    const file = this.#fileNumbers.get(oldName) as number
+    this.#fileNumbers.delete(oldName)
+    this.#fileNumbers.set(name, file)
     this.events.push({ kind: 'name', name, file, from: oldName })
   }
 
   remove(path: string): void {
     const name = this.#relativeName(path)
-    if (name === undefined || !this.#files.delete(name)) return
+    if (name === undefined || !this.#fileNumbers.delete(name)) return
     this.events.push({ kind: 'name', name, file: null, from: null })
   }
 
   truncate(path: string, length: number): void {
-    this.events.push({
-      kind: 'truncate',
-      file: this.#files.get(this.#relativeName(path) as string) as number,
-      length,
-    })
+    const name = this.#relativeName(path) as string
+    const file = this.#fileNumbers.get(name) as number
+    this.events.push({ kind: 'truncate', file, length })
   }
 
   #relativeName(path: string): string | undefined {
     return dirname(path) === this.#folder ? path.slice(this.#folder.length + 1) : undefined
   }
 
-  #create(name: string): void {
-    const file = this.#files.get(name)
+  #createOrTruncate(name: string): void {
+    const file = this.#fileNumbers.get(name)
     if (file !== undefined) {
       this.events.push({ kind: 'truncate', file, length: 0 })
       return
     }
 
-    this.#files.set(name, this.#count)
-    this.events.push({ kind: 'name', name, file: this.#count, from: null })
-    this.#count += 1
+    this.#fileNumbers.set(name, this.#nextFileNumber)
+    this.events.push({ kind: 'name', name, file: this.#nextFileNumber, from: null })
+    this.#nextFileNumber += 1
   }
 
-  /** @param isFlushedBySync returns whether a sync of this file makes an event durable */
-  #watch(
-    handle: FileHandle,
-    isFlushedBySync: (event: DiskEvent) => boolean,
-    syncsWrites: boolean,
-    file = -1,
-  ): FileHandle {
-    const [write, sync, datasync] = [handle.write, handle.sync, handle.datasync].map((method) =>
-      (method as (...args: unknown[]) => Promise<unknown>).bind(handle),
-    ) as [typeof handle.write, () => Promise<void>, () => Promise<void>]
+  /** @param isFlushedBySync returns whether a sync of this handle makes an event durable */
+  #recordSyncs(handle: FileHandle, isFlushedBySync: (event: DiskEvent) => boolean): void {
+    for (const method of ['sync', 'datasync'] as const) {
+      const sync = handle[method].bind(handle)
 
-    const syncing = (call: () => Promise<void>) => async () => {
-      const changes = this.events.filter(isFlushedBySync)
-      await call()
-      this.events.push({ kind: 'synced', changes })
+      handle[method] = async () => {
+        // A sync guarantees nothing for changes that are made while it runs.
+        const changes = this.events.filter(isFlushedBySync)
+        await sync()
+        this.events.push({ kind: 'synced', changes })
+      }
     }
+  }
 
+  #recordWrites(handle: FileHandle, file: number, flags: string | number): void {
+    const syncsEachWrite = typeof flags === 'number' && (flags & constants.O_DSYNC) === constants.O_DSYNC
+    const write = handle.write.bind(handle)
     const writeFile = handle.writeFile.bind(handle)
 
-    return Object.assign(handle, {
+    Object.assign(handle, {
       writeFile: (bytes: Buffer) => {
         this.events.push({ kind: 'write', file, at: 0, bytes })
         return writeFile(bytes)
       },
-      sync: syncing(sync),
-      datasync: syncing(datasync),
-      write: async (bytes: Buffer, offset: number, length: number, at: number) => {
-        const event = {
-          kind: 'write',
-          file,
-          at,
-          bytes: Buffer.from(bytes.subarray(offset, offset + length)),
-        } as const
-
+      write: async (buffer: Buffer, offset: number, length: number, at: number) => {
+        // Copy the bytes, because the caller may reuse its buffer.
+        const bytes = Buffer.from(buffer.subarray(offset, offset + length))
+        const event: Write = { kind: 'write', file, at, bytes }
         this.events.push(event)
-        const result = await write(bytes, offset, length, at)
-        if (syncsWrites) this.events.push({ kind: 'synced', changes: [event] })
+
+        const result = await write(buffer, offset, length, at)
+        if (syncsEachWrite) this.events.push({ kind: 'synced', changes: [event] })
         return result
       },
     })
   }
+}
+
+function changesContents(event: DiskEvent, file: number): boolean {
+  return (event.kind === 'write' || event.kind === 'truncate') && event.file === file
 }

@@ -34,7 +34,7 @@ export function testFolder(): TestFolder {
     path,
     copy(name) {
       const to = join(folder, name)
-      // Node cannot copy sockets.
+      // Skip the lock, because Node.js cannot copy sockets.
       cpSync(path, to, { recursive: true, filter: (from) => basename(from) !== 'lock' })
       return to
     },
@@ -70,16 +70,24 @@ export const record = (commit: number): StorageRecord => ({
 })
 
 /**
- * Returns an entry after `chain`.
- *
- * @param bytes size of the payload, at least 7. A longer payload ends with zeros, and its body cannot be
- * decoded
+ * The MessagePack encoding of a TICK entry up to its time: an array of two, the type 3, and the uint32
+ * marker.
  */
-export function entry(chain: Chain, timeMs: number, bytes = 7): Entry {
-  // A TICK entry: type 3, and a time of 32 bits.
+const tickPrefix = [0x92, 3, 0xce]
+
+export const tickBytes = tickPrefix.length + Uint32Array.BYTES_PER_ELEMENT
+
+/**
+ * Returns a TICK entry that follows the entry with the hash `chain`.
+ *
+ * @param bytes size of the payload, at least `tickBytes`. A longer payload is padded with zeros, and cannot
+ * be decoded
+ */
+export function entry(chain: Chain, timeMs: number, bytes = tickBytes): Entry {
   const payload = new Uint8Array(bytes)
-  payload.set([0x92, 3, 0xce])
-  new DataView(payload.buffer).setUint32(3, timeMs)
+  payload.set(tickPrefix)
+  new DataView(payload.buffer).setUint32(tickPrefix.length, timeMs)
+
   return { body: { type: 'tick', timeMs }, payload, chain: chainAfter(chain, payload) }
 }
 
@@ -90,6 +98,7 @@ export function entries(count: number, firstTimeMs = 1): Entry[] {
   return log
 }
 
+/** Submits a write, and resolves when the storage backend confirms it. */
 export const written = (storage: Storage, write: StorageWrite): Promise<void> =>
   promisify(storage.write.bind(storage))(write)
 
@@ -125,6 +134,7 @@ export async function comparable(stored: Stored | null): Promise<Content | null>
   }
 }
 
+/** Loads both the current contents and the archives, in a form that can be compared. */
 export async function allOf(storage: Pick<FileStorage, 'load' | 'archives'>): Promise<unknown> {
   return {
     stored: await comparable(await storage.load()),
@@ -135,13 +145,16 @@ export async function allOf(storage: Pick<FileStorage, 'load' | 'archives'>): Pr
 export const comparableAll = (stored: readonly Stored[]): Promise<(Content | null)[]> =>
   Promise.all(stored.map(comparable))
 
+/** Path of the script that `holdDirectory` runs. */
 export const holder = fileURLToPath(new URL('holder.test-support.ts', import.meta.url))
 
-/** Starts a process that keeps the storage open until it is killed. */
+/** Starts a process that keeps a data directory open until it is killed. */
 export async function holdDirectory(path: string): Promise<ChildProcess> {
   const child = spawn(process.execPath, [...process.execArgv, holder, path], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
+  // The child prints a line once it holds the directory.
   await once(child.stdout as NonNullable<ChildProcess['stdout']>, 'data')
   return child
 }

@@ -3,7 +3,35 @@
 
 import { MemoryDisk, type Storage } from '@quorate/core'
 import { type Entry, emptyChain, type Position, type StorageWrite } from '@quorate/core/ports'
-import { comparable, comparableAll, entry, owner, record, written } from './storage.test-support.ts'
+import {
+  comparable,
+  comparableAll,
+  entry,
+  owner,
+  record,
+  tickBytes,
+  written,
+} from './storage.test-support.ts'
+
+/**
+ * A roll of a 40-sided die selects the kind of each write. The first rule that matches applies, and any other
+ * roll makes a plain append.
+ */
+const die = { sides: 40, snapshotBelow: 4, archiveAt: 8, truncateBelow: 15, forgetBelow: 25 }
+
+const chunksPerSnapshotMax = 5
+const chunkBytesMax = 20_000
+const abandonedSnapshotOneIn = 3
+
+/** How far a snapshot that replaces the log is ahead of the log's last entry. */
+const snapshotLeadEntries = 5
+
+const entriesPerWriteMax = 5
+
+/** A few entries are padded, so that segments fill up quickly. */
+const paddedEntryOneIn = 15
+
+const paddingBytesMax = 300_000
 
 /**
  * An endless series of writes, numbered from 1. In the `StorageRecord` of write `n`, `commit` is `n`. Writes
@@ -11,106 +39,116 @@ import { comparable, comparableAll, entry, owner, record, written } from './stor
  */
 export class Workload {
   readonly #random: (below: number) => number
-  #count = 0
-  #start: Position = { index: 0, chain: emptyChain }
+  #writeCount = 0
+  #logStart: Position = { index: 0, chain: emptyChain }
   #entries: Entry[] = []
 
   /**
    * Remaining writes of a snapshot. No other write comes between them, so a test that continues after the
    * last stored `StorageRecord` repeats all chunks of an unfinished snapshot.
    */
-  readonly #following: StorageWrite[] = []
+  readonly #snapshotQueue: (StorageWrite | 'complete')[] = []
 
   constructor(seed: number) {
     this.#random = randomOf(seed)
   }
 
   next(): StorageWrite {
-    this.#count += 1
-    const following = this.#following.shift()
-    if (following?.chunk !== undefined) return following
+    this.#writeCount += 1
+    const queued = this.#snapshotQueue.shift()
+    if (queued !== undefined && queued !== 'complete') return queued
 
-    const kind = this.#random(40)
-    if (following === undefined && kind < 4 && this.#count > 1) return this.#chunks()
+    const roll = this.#random(die.sides)
+    if (queued === 'complete') return this.#withRecord(this.#completeSnapshot())
 
-    return {
-      owner,
-      record: record(this.#count),
-      ...(following === undefined ? this.#change(kind) : this.#snapshot()),
-    }
+    // The first write is never a chunk, so that the owner and a record are stored before anything else.
+    if (roll < die.snapshotBelow && this.#writeCount > 1) return this.#startSnapshot()
+    return this.#withRecord(this.#changeLog(roll))
+  }
+
+  #withRecord(write: StorageWrite): StorageWrite {
+    return { owner, record: record(this.#writeCount), ...write }
+  }
+
+  #oneIn(odds: number): boolean {
+    return this.#random(odds) === 0
   }
 
   /**
    * Returns the first chunk of a snapshot, and queues its other writes. Some snapshots are never completed.
    */
-  #chunks(): StorageWrite {
+  #startSnapshot(): StorageWrite {
     const chunks: StorageWrite[] = []
-    for (let offset = 0, remaining = 1 + this.#random(5); remaining > 0; remaining--) {
-      const bytes = new Uint8Array(1 + this.#random(20_000)).fill(this.#count + remaining)
+    let offset = 0
+    for (let remaining = 1 + this.#random(chunksPerSnapshotMax); remaining > 0; remaining--) {
+      const bytes = new Uint8Array(1 + this.#random(chunkBytesMax)).fill(this.#writeCount + remaining)
       chunks.push({ chunk: { offset, bytes } })
       offset += bytes.length
     }
 
-    // `next` replaces this empty write by the one that completes the snapshot.
-    if (this.#random(3) > 0) chunks.push({})
-    const [first, ...following] = chunks as [StorageWrite, ...StorageWrite[]]
-    this.#following.push(...following)
-    return first
+    this.#snapshotQueue.push(...chunks.slice(1))
+    if (!this.#oneIn(abandonedSnapshotOneIn)) this.#snapshotQueue.push('complete')
+    return chunks[0] as StorageWrite
   }
 
-  #change(kind: number): StorageWrite {
-    if (kind === 8) return { archive: true, ...this.#restartLog({ index: 0, chain: emptyChain }) }
-    if (kind < 15) return this.#truncate()
-    if (kind < 25) return { ...this.#append(), forget: this.#forget() }
+  #changeLog(roll: number): StorageWrite {
+    if (roll === die.archiveAt) return { archive: true, ...this.#restartLog({ index: 0, chain: emptyChain }) }
+    if (roll < die.truncateBelow) return this.#truncate()
+    if (roll < die.forgetBelow) return { ...this.#append(), forget: this.#forget() }
     return this.#append()
   }
 
   /** Completes a snapshot. Half of the snapshots also replace the log. */
-  #snapshot(): StorageWrite {
+  #completeSnapshot(): StorageWrite {
     const snapshot = this.#positionAfter(this.#entries.length)
-    if (this.#random(2) === 0) return { snapshot }
+    if (this.#oneIn(2)) return { snapshot }
 
-    const startEntry = entry(snapshot.chain, this.#count)
-    const position = { index: snapshot.index + 5, chain: startEntry.chain }
+    const startEntry = entry(snapshot.chain, this.#writeCount)
+    const position = { index: snapshot.index + snapshotLeadEntries, chain: startEntry.chain }
     return { snapshot: position, begin: position, ...this.#restartLog(position) }
   }
 
   #restartLog(start: Position): StorageWrite {
-    this.#start = start
+    this.#logStart = start
     this.#entries = []
     return this.#append()
   }
 
   #truncate(): StorageWrite {
     this.#entries.length -= this.#random(this.#entries.length + 1)
-    return { truncate: this.#start.index + this.#entries.length, ...this.#append() }
+    return { truncate: this.#logStart.index + this.#entries.length, ...this.#append() }
   }
 
   #append(): StorageWrite {
     const append: Entry[] = []
-    for (let i = this.#random(6); i > 0; i--) {
+    for (let i = this.#random(entriesPerWriteMax + 1); i > 0; i--) {
       const { chain } = this.#positionAfter(this.#entries.length)
+      const paddingBytes = this.#oneIn(paddedEntryOneIn) ? this.#random(paddingBytesMax) : 0
+      const uniqueTimeMs = this.#writeCount * 10 + i
 
-      // A few entries are large, so that segments fill up soon.
-      const bytes = this.#random(15) === 0 ? this.#random(300_000) : 0
-      append.push(entry(chain, this.#count * 10 + i, 7 + bytes))
-      this.#entries.push(append.at(-1) as Entry)
+      const newEntry = entry(chain, uniqueTimeMs, tickBytes + paddingBytes)
+      append.push(newEntry)
+      this.#entries.push(newEntry)
     }
 
     return { append }
   }
 
+  /**
+   * Drops a random number of entries from the start of the log, and returns the index that it now starts
+   * after.
+   */
   #forget(): number {
     const count = this.#random(this.#entries.length + 1)
-    this.#start = this.#positionAfter(count)
+    this.#logStart = this.#positionAfter(count)
     this.#entries.splice(0, count)
-    return this.#start.index
+    return this.#logStart.index
   }
 
   /** Returns the position after the first `count` entries. */
   #positionAfter(count: number): Position {
-    const chain = this.#entries[count - 1]?.chain ?? this.#start.chain
-    return { index: this.#start.index + count, chain }
+    const chain = this.#entries[count - 1]?.chain ?? this.#logStart.chain
+    return { index: this.#logStart.index + count, chain }
   }
 }
 
@@ -118,7 +156,10 @@ export class Workload {
 export function lastWithRecord(seed: number, count: number): number {
   const workload = new Workload(seed)
   let last = 0
-  for (let n = 1; n <= count; n++) if (workload.next().record !== undefined) last = n
+  for (let number = 1; number <= count; number++) {
+    const write = workload.next()
+    if (write.record !== undefined) last = number
+  }
   return last
 }
 
@@ -127,7 +168,7 @@ export class Twin {
   readonly #workload: Workload
   readonly #disk = new MemoryDisk()
   readonly #storage: Storage
-  #count = 0
+  #writeCount = 0
 
   constructor(seed: number) {
     this.#workload = new Workload(seed)
@@ -136,7 +177,11 @@ export class Twin {
 
   /** Returns the contents after the first `count` writes. `count` must not decrease from call to call. */
   async after(count: number): Promise<unknown> {
-    for (; this.#count < count; this.#count++) await written(this.#storage, this.#workload.next())
+    while (this.#writeCount < count) {
+      await written(this.#storage, this.#workload.next())
+      this.#writeCount += 1
+    }
+
     return {
       stored: await comparable(await this.#storage.load()),
       archives: await comparableAll(this.#disk.archives),
@@ -145,7 +190,8 @@ export class Twin {
 }
 
 /**
- * Returns random whole numbers below a bound, the same for the same seed: a linear congruential generator.
+ * Returns a seeded source of random integers below a bound. It is the linear congruential generator from
+ * Numerical Recipes.
  */
 export function randomOf(seed: number): (below: number) => number {
   let state = seed >>> 0

@@ -5,23 +5,28 @@ import { writeSync } from 'node:fs'
 import { openStorage } from './open-storage.ts'
 import { Workload } from './workload.test-support.ts'
 
+const writesInFlight = 20
+const stdoutFd = 1
+
 const [path, seed, verbosity] = process.argv.slice(2) as [string, string, 'loud' | 'silent']
 const storage = await openStorage({ path })
 const stored = await storage.load()
 
+// Skip the writes that earlier processes stored. A record's `commit` is the number of its write.
 const workload = new Workload(Number(seed))
-let count = 0
-for (; count < (stored?.record.commit ?? 0); count++) workload.next()
-writeSync(1, 'open\n')
+let writeCount = stored?.record.commit ?? 0
+for (let i = 0; i < writeCount; i++) workload.next()
 
-// Twenty writes are in flight at a time.
-for (let i = 0; i < 20; i++) writeNext()
+writeSync(stdoutFd, 'open\n')
+for (let i = 0; i < writesInFlight; i++) writeNext()
 
 function writeNext(): void {
-  const number = ++count
+  writeCount += 1
+  const number = writeCount
+
   storage.write(workload.next(), (error) => {
     if (error !== undefined) throw error
-    if (verbosity === 'loud') writeSync(1, `${number}\n`)
+    if (verbosity === 'loud') writeSync(stdoutFd, `${number}\n`)
     writeNext()
   })
 }
