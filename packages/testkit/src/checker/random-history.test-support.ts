@@ -22,21 +22,28 @@ export interface RandomHistory<Input, Output> {
   readonly reach: number
 }
 
+const clientCount = 3
+
+/**
+ * Operation `n` takes effect at time `n`. Its call and return are spread around that time, so that operations
+ * overlap.
+ */
 export function randomHistory<Input, Output>(
   random: Random,
   { operations, input, perform, unknownOneIn, reach }: RandomHistory<Input, Output>,
 ): RecordedOperation<Input, Output>[] {
-  return Array.from({ length: operations }, (_, moment): RecordedOperation<Input, Output> => {
+  return Array.from({ length: operations }, (_, effectAt): RecordedOperation<Input, Output> => {
     const operation = {
-      client: random.below(3),
+      client: random.below(clientCount),
       input: input(random),
-      invokedAt: moment - random.below(reach),
+      invokedAt: effectAt - random.below(reach),
     }
 
     if (!random.oneIn(unknownOneIn)) {
-      return { ...operation, output: perform(operation.input), returnedAt: moment + random.below(reach) }
+      return { ...operation, output: perform(operation.input), returnedAt: effectAt + random.below(reach) }
     }
 
+    // An operation with an unknown outcome may or may not have taken effect.
     if (random.oneIn(2)) perform(operation.input)
     return { ...operation, output: unknownOutput }
   })

@@ -1,4 +1,5 @@
-// A replica process whose attempts to open fail with the error codes in `FAILURES`, one after the other.
+// A replica process whose attempts to open fail with the error codes in `FAILURES`, one after the other. The
+// last code repeats forever.
 
 import { serveReplica } from './serve-replica.ts'
 

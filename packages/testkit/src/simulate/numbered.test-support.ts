@@ -1,5 +1,6 @@
 // Processes for tests of the simulated world. They send numbered messages, write numbers to their disks, and
-// log their events.
+// log their events. Because the numbers are consecutive, a test can tell exactly what the simulated network
+// and disks lost or reordered.
 
 import { type MemberLog, messageKey } from '@quorate/core/contracts'
 import type { DirectEvent, StorageRecord, StorageWrite, TransportEvent } from '@quorate/core/ports'
@@ -8,6 +9,13 @@ import type { ProcessContext, Subject } from './world/process.ts'
 import type { World } from './world/world.ts'
 
 type Entry = NonNullable<StorageWrite['append']>[number]
+
+/** How often a process reacts to an event in each way: 8 means one time in eight. */
+const odds = { sendAfterMessage: 8, sendAfterOtherEvent: 2, delayedSendAfterView: 2, write: 4 }
+
+const sendDelayMsMax = 300
+
+const encodeUint16 = (value: number): number[] => [value >> 8, value & 0xff]
 
 /** Counts the numbers that the processes of one node write to its disk. */
 class WrittenNumbers {
@@ -20,17 +28,20 @@ class WrittenNumbers {
   /** Returns the next write: one entry, and a record with the number of entries so far. */
   next(): StorageWrite {
     this.submitted += 1
+
+    // The entry's `chain` field carries the number. All other fields are left out.
     const record = { commit: this.submitted } as StorageRecord
     return { record, append: [{ chain: this.submitted } as unknown as Entry] }
   }
 
   /**
-   * Checks a disk when a process opens it. All completed writes must be there, and record and entries must
-   * match.
+   * Checks the disk that a new process found, and continues counting from there. All completed writes must be
+   * there, and record and entries must match.
    */
-  check({ nodeid, storage }: ProcessContext): void {
+  recover({ nodeid, storage }: ProcessContext): void {
     const commit = storage?.stored?.record.commit ?? 0
     const chains = storage?.stored?.entries.map(({ chain }) => Number(chain)) ?? []
+
     const isConsistent = chains.length === commit && chains.every((chain, index) => chain === index + 1)
     if (!isConsistent) this.violations.push(`node ${nodeid}: record ${commit}, entries ${chains}`)
     if (commit < this.completed) {
@@ -41,7 +52,8 @@ class WrittenNumbers {
     this.completed = commit
   }
 
-  lost(): void {
+  /** Starts over after the node has lost its disk. */
+  reset(): void {
     this.submitted = 0
     this.completed = 0
   }
@@ -57,13 +69,13 @@ class Numbered implements Subject {
   /** While this is true, the process reacts to events with messages and writes. */
   isTalkative = true
 
-  readonly #numbers: WrittenNumbers
-  #number = 0
+  readonly #writtenNumbers: WrittenNumbers
+  #nextMessageNumber = 0
 
   constructor(context: ProcessContext, numbers: WrittenNumbers) {
     this.context = context
-    this.#numbers = numbers
-    numbers.check(context)
+    this.#writtenNumbers = numbers
+    numbers.recover(context)
   }
 
   /** The log for the checks of the transport contract. */
@@ -82,9 +94,14 @@ class Numbered implements Subject {
     if (!this.isTalkative) return
 
     const { random, clock } = this.context
-    if (random.oneIn(event.type === 'message' ? 8 : 2)) this.say()
-    if (event.type === 'view' && random.oneIn(2)) clock.setTimer(random.below(300), () => this.say())
-    if (random.oneIn(4)) this.#write()
+    const sendOneIn = event.type === 'message' ? odds.sendAfterMessage : odds.sendAfterOtherEvent
+    if (random.oneIn(sendOneIn)) this.say()
+
+    if (event.type === 'view' && random.oneIn(odds.delayedSendAfterView)) {
+      clock.setTimer(random.below(sendDelayMsMax), () => this.say())
+    }
+
+    if (random.oneIn(odds.write)) this.#write()
   }
 
   /** Greets each connected member. */
@@ -95,22 +112,26 @@ class Numbered implements Subject {
 
   settle(): void {}
 
+  /** Sends the next numbered message to the group. The node id and pid make it unique. */
   say(): void {
     const { nodeid, pid } = this.context
-    const bytes = new Uint8Array([nodeid, pid >> 8, pid & 255, this.#number >> 8, this.#number & 255])
+    const bytes = new Uint8Array([nodeid, ...encodeUint16(pid), ...encodeUint16(this.#nextMessageNumber)])
     if (!this.context.send(bytes)) return
 
-    this.#number += 1
+    this.#nextMessageNumber += 1
     this.sent.push(messageKey(bytes))
     this.#eventsBeforeSend.push(this.events.length)
   }
 
   #write(): void {
-    const write = this.#numbers.next()
-    const number = this.#numbers.submitted
+    const write = this.#writtenNumbers.next()
+    const number = this.#writtenNumbers.submitted
     this.context.storage?.write(write, (error) => {
-      if (error === undefined) this.#numbers.completed = number
-      else this.context.exit()
+      if (error === undefined) {
+        this.#writtenNumbers.completed = number
+      } else {
+        this.context.exit()
+      }
     })
   }
 }
@@ -119,10 +140,15 @@ class Numbered implements Subject {
 export interface NumberedRun {
   readonly result: RunResult
   readonly processes: readonly Numbered[]
+
+  /** Indexed by node id, so element 0 is unused. */
   readonly numbers: readonly WrittenNumbers[]
 }
 
-/** Plays a run on three to five nodes. By default it ends with a calm phase. */
+/**
+ * Plays a run on three to five nodes. By default it ends with a calm phase, in which the processes fall
+ * silent and the world must come to rest.
+ */
 export function playNumbered(
   seed: number,
   stepCount: number,
@@ -130,10 +156,11 @@ export function playNumbered(
 ): NumberedRun {
   const nodes = options.nodes ?? 3 + (seed % 3)
   const processes: Numbered[] = []
-  const current: Numbered[] = []
+  const latestByNode = new Map<number, Numbered>()
   const numbers = Array.from({ length: nodes + 1 }, () => new WrittenNumbers())
-  const advance = (world: World) => {
-    for (const process of current) if (process !== undefined) process.isTalkative = false
+
+  const advanceCalmPhase = (world: World) => {
+    for (const process of latestByNode.values()) process.isTalkative = false
     return world.isAtRest
   }
 
@@ -143,13 +170,13 @@ export function playNumbered(
     start: (context) => {
       const process = new Numbered(context, numbers[context.nodeid] as WrittenNumbers)
       processes.push(process)
-      current[context.nodeid] = process
+      latestByNode.set(context.nodeid, process)
       return process
     },
-    client: (nodeid) => current[nodeid]?.say(),
-    disturb: (nodeid) => current[nodeid]?.say(),
-    storeLost: (nodeid) => numbers[nodeid]?.lost(),
-    calm: { advance, stepsMax: 20_000, goal: 'rest' },
+    client: (nodeid) => latestByNode.get(nodeid)?.say(),
+    disturb: (nodeid) => latestByNode.get(nodeid)?.say(),
+    storeLost: (nodeid) => numbers[nodeid]?.reset(),
+    calm: { advance: advanceCalmPhase, stepsMax: 20_000, goal: 'rest' },
     ...options,
   })
 

@@ -24,10 +24,12 @@ export interface SlowNodeOptions
 
   readonly part: SlowPart
 
-  /** Range of the duration of one sync or pause. */
+  /** Minimum and maximum duration of one sync or pause. */
   readonly delayMs: readonly [number, number]
 
   readonly limits?: Partial<ReplicaLimits>
+
+  /** Replaces the replicas' loop, for example by a copy with a seeded fault. */
   readonly Loop?: typeof Loop | undefined
 }
 
@@ -36,10 +38,15 @@ const healthyNodeid = 2
 const healthySyncMs = [1, 4] as const
 const writeIntervalMs = 500
 
-/** A write that takes longer is stalled. */
+/** A write that takes longer than this counts as stalled. */
 const writeMsMax = 25
 
+/** Time before the measurement starts: first for the group to form, and then with the node already slow. */
+const warmUpMs = { healthy: 5000, slow: 2000 }
+
 const definition = { name: 'slow', version: 1, initial: () => ({}), reducers: { write: () => null } }
+
+/** The machine does nothing, but has two versions so that a run can include an upgrade. */
 const machine = defineMachine({
   ...definition,
   version: 2,
@@ -55,8 +62,8 @@ export class SlowNodeRun {
 
   readonly #options: SlowNodeOptions
 
-  /** Start of each write that has no response yet, oldest first. */
-  #openMs: number[] = []
+  /** Start time of each write that has no response yet, oldest first. */
+  #pendingWriteStartsMs: number[] = []
 
   #steps = 0
 
@@ -76,15 +83,15 @@ export class SlowNodeRun {
       seed,
       nodes: nodeCount(setting),
       faults: { weights: { ...denseFaults.weights, wallJump: 0 }, diskLossOneIn: 0, ghostOneIn: 0 },
-      start: (context) => this.#start(context),
+      start: (context) => this.#startReplica(context),
     })
 
     this.group.world = world
     for (const nodeid of this.group.replicas.keys()) world.slowDown(nodeid, 'disk', healthySyncMs)
 
-    this.pass(5000)
+    this.pass(warmUpMs.healthy)
     world.slowDown(slow, part, delayMs)
-    this.pass(2000)
+    this.pass(warmUpMs.slow)
     this.stalledMs = 0
   }
 
@@ -104,19 +111,24 @@ export class SlowNodeRun {
   }
 
   /**
-   * Advances the world by `ms` of virtual time.
+   * Advances the world by `ms` of virtual time, and adds any stalls to `stalledMs`.
    *
-   * @throws {Violation}
+   * @throws {Violation} if an invariant is broken
    */
   pass(ms: number): void {
     const { seed } = this.#options
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    const endMs = this.#nowMs + ms
+
+    while (this.#nowMs < endMs) {
       const beforeMs = this.#nowMs
       const wasCommitting = isCommitting(this.replica(healthyNodeid).state)
-      const overdueMs = (this.#openMs[0] ?? Number.POSITIVE_INFINITY) + writeMsMax
+      const writeDeadlineMs = (this.#pendingWriteStartsMs[0] ?? Number.POSITIVE_INFINITY) + writeMsMax
 
-      this.group.world.step(mixSeeds(seed, ++this.#steps))
-      if (!wasCommitting || this.#nowMs > overdueMs) this.stalledMs += this.#nowMs - beforeMs
+      this.#steps += 1
+      this.group.world.step(mixSeeds(seed, this.#steps))
+
+      const wasStalled = !wasCommitting || this.#nowMs > writeDeadlineMs
+      if (wasStalled) this.stalledMs += this.#nowMs - beforeMs
     }
   }
 
@@ -124,25 +136,33 @@ export class SlowNodeRun {
     return this.group.world.environment.nowUs / 1000
   }
 
-  #start(context: ProcessContext): Replica {
+  #startReplica(context: ProcessContext): Replica {
     const replica = Replica.start(context, this.group)
     this.group.replicas.set(context.nodeid, replica)
-    if (context.nodeid !== healthyNodeid) return replica
+    if (context.nodeid === healthyNodeid) this.#startClient(replica, context)
+    return replica
+  }
 
-    this.#openMs = []
+  /** Submits writes at a fixed rate, without waiting for their responses. */
+  #startClient(replica: Replica, context: ProcessContext): void {
+    this.#pendingWriteStartsMs = []
     const write = (): void => {
-      this.#openMs.push(this.#nowMs)
-      replica.submit('write', [{ input: null }], () => this.#openMs.shift())
+      this.#pendingWriteStartsMs.push(this.#nowMs)
+      replica.submit('write', [{ input: null }], () => this.#pendingWriteStartsMs.shift())
       context.clock.setTimer(writeIntervalMs, write)
     }
 
     context.clock.setTimer(writeIntervalMs, write)
-    return replica
   }
 }
 
-const isCommitting = ({ active, installed, commit }: State): boolean =>
-  active &&
-  installed !== null &&
-  commit > installed.install.base &&
-  installed.install.upgrade?.isTrial !== true
+/**
+ * True if the replica is in an epoch that has committed its first entry, and is not just the trial of an
+ * upgrade.
+ */
+function isCommitting({ active, installed, commit }: State): boolean {
+  if (!active || installed === null) return false
+
+  const { base, upgrade } = installed.install
+  return commit > base && upgrade?.isTrial !== true
+}

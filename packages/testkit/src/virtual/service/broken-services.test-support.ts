@@ -1,5 +1,9 @@
-// A small service with one bug at a time. The environment variable BUG selects the bug, and EXPECTED tells
-// the simulation to expect its error.
+// A seat booking service with planted bugs, which simulate-service.long.test.ts expects the simulator to
+// find.
+//
+// The environment variable BUG enables one bug. Most of its values name a location that then throws (see
+// `breakIn`), and the rest enable a logic error. EXPECTED is a pattern for errors that the simulation should
+// tolerate.
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
@@ -9,16 +13,25 @@ import type { SimulatedCaller } from './options.ts'
 import type { ServiceFault } from './plan.ts'
 import { simulateService } from './simulate-service.ts'
 
-const { BUG: bug, EXPECTED: expected } = process.env
+const { BUG: bug, EXPECTED: expectedErrorPattern } = process.env
 
+const tenMinutesMs = 600_000
+const dayMs = 86_400_000
+
+const isMigrationBug = bug?.startsWith('migrate') ?? false
+const forgetsToCancelExpiry = bug?.startsWith('forgotten') ?? false
+
+/** Throws if BUG names this location. Otherwise, `breakIn(location) ?? value` evaluates to `value`. */
 function breakIn(location: string): void {
   if (bug === location) throw new TypeError(`a bug in ${location}`)
 }
 
+/** State outside the machine. A reducer that uses it makes the replicas diverge. */
 let lastId = 0
+
 let mailCount = 0
 
-const first = defineMachine({
+const machineV1 = defineMachine({
   name: 'seats',
   version: 1,
   initial: () => ({ seats: new Table<{ id: number; status: 'held' | 'sold' }>(), sold: 0 }),
@@ -29,38 +42,39 @@ const first = defineMachine({
     expire: ({ seats }, seat: string) => seats.delete(seat),
     remind: () => breakIn('timers'),
     daily(_state, day: number, ctx) {
-      if (day === 7) breakIn('the seventh day')
-      else ctx.schedule('daily', { afterMs: 86_400_000 }, 'daily', day + 1)
+      if (day === 7) {
+        breakIn('the seventh day')
+      } else {
+        ctx.schedule('daily', { afterMs: dayMs }, 'daily', day + 1)
+      }
     },
     unused() {},
   },
   effects: {
     mail: {
       done: (_state, _seat: string) => breakIn('effects'),
-      retry: { backoffMs: bug === 'mails twice' ? 600_000 : 1_000 },
+      retry: { backoffMs: bug === 'mails twice' ? tenMinutesMs : 1_000 },
     },
     unused: { done() {} },
   },
   reducers: {
     hold({ seats }, seat, ctx) {
       if (seats.has(seat)) throw ctx.rejection('taken')
-      seats.set(seat, { id: bug === 'module variable' ? ++lastId : seats.size, status: 'held' })
 
-      ctx.schedule(
-        seat,
-        bug === 'forgotten lease' ? { ttlMs: 86_400_000 } : { afterMs: 600_000 },
-        'expire',
-        seat,
-      )
+      const id = bug === 'module variable' ? ++lastId : seats.size
+      seats.set(seat, { id, status: 'held' })
 
-      ctx.schedule('daily', { afterMs: 86_400_000 }, 'daily', 1)
+      const expiry = bug === 'forgotten lease' ? { ttlMs: dayMs } : { afterMs: tenMinutesMs }
+      ctx.schedule(seat, expiry, 'expire', seat)
+      ctx.schedule('daily', { afterMs: dayMs }, 'daily', 1)
       ctx.schedule('reminder', { cron: '* * * * * *' }, 'remind')
     },
     buy(state, seat, ctx) {
       breakIn('reducers')
       state.seats.set(seat, { id: state.seats.get(seat)?.id ?? 0, status: 'sold' })
       state.sold += 1
-      if (!bug?.startsWith('forgotten')) ctx.cancel(seat)
+
+      if (!forgetsToCancelExpiry) ctx.cancel(seat)
       ctx.start(seat, 'mail', seat)
     },
   },
@@ -70,8 +84,8 @@ const first = defineMachine({
   },
 })
 
-const v1 = defineService({
-  machine: first,
+const serviceV1 = defineService({
+  machine: machineV1,
   commands: { hold: 'client', buy: 'client' },
   queries: { sold: ({ sold }) => breakIn('queries') ?? sold },
   watches: { sold: ({ sold }) => breakIn('watches') ?? sold },
@@ -80,6 +94,8 @@ const v1 = defineService({
     async mail() {
       breakIn('perform')
       mailCount += 1
+
+      // An effect is allowed to fail, but the simulator must notice a bug that hides in the failure's cause.
       const cause = await Promise.resolve('a cause')
         .then(breakIn)
         .catch((error) => error)
@@ -93,13 +109,13 @@ const v1 = defineService({
   },
 })
 
-const v2 = defineService({
-  ...v1.definition,
-  ...(bug !== 'migrate without a previous service' && { previous: v1 }),
+const serviceV2 = defineService({
+  ...serviceV1.definition,
+  ...(bug !== 'migrate without a previous service' && { previous: serviceV1 }),
   machine: defineMachine({
-    ...first.definition,
+    ...machineV1.definition,
     version: 2,
-    previous: first,
+    previous: machineV1,
     migrate: (old) => breakIn('migrate') ?? breakIn('migrate without a previous service') ?? old,
   }),
 })
@@ -107,30 +123,33 @@ const v2 = defineService({
 /**
  * Creates a caller that ignores failures, like a careless test. The simulation must still detect the bugs.
  */
-const createCaller = (token: string): SimulatedCaller<typeof v1> => ({
+const createCaller = (token: string): SimulatedCaller<typeof serviceV1> => ({
   token,
   async act({ client, options, random }) {
     const seat = `A${random.below(1_000)}`
-    const watch = async (): Promise<void> => {
+    const watchFirstValue = async (): Promise<void> => {
       for await (const _ of client.watch.sold()) return
     }
-    if (bug === 'a second client') await connect<typeof v1>(options.urls, options).submit.hold(`B${seat}`)
+
+    if (bug === 'a second client') {
+      await connect<typeof serviceV1>(options.urls, options).submit.hold(`B${seat}`)
+    }
 
     await Promise.allSettled([
       client.submit.hold(seat).then(() => client.submit.buy(seat)),
       client.query.sold(),
-      watch(),
+      watchFirstValue(),
     ])
   },
 })
 
 function chooseFaults(): ServiceFault[] {
-  if (bug?.startsWith('migrate') || bug === 'nothing to upgrade') return ['upgrade']
+  if (isMigrationBug || bug === 'nothing to upgrade') return ['upgrade']
   return bug === 'onSettings' ? ['settings'] : ['crash', 'burst']
 }
 
 export default ({ seed }: { readonly seed: number }) =>
-  simulateService(bug?.startsWith('migrate') ? (v2 as unknown as typeof v1) : v1, {
+  simulateService(isMigrationBug ? (serviceV2 as unknown as typeof serviceV1) : serviceV1, {
     seed,
     durationMs: bug === 'needs a crash' ? 30_000 : 5_000,
     callers: { ann: createCaller('ann'), bob: createCaller('bob') },
@@ -141,5 +160,5 @@ export default ({ seed }: { readonly seed: number }) =>
         throw new Error(`${seats.first()?.[0]} has got two mails`)
       }
     },
-    ...(expected !== undefined && { expectedErrors: [new RegExp(expected)] }),
+    ...(expectedErrorPattern !== undefined && { expectedErrors: [new RegExp(expectedErrorPattern)] }),
   })
