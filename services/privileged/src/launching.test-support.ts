@@ -3,4 +3,8 @@
 import { launch } from './commands.test-support.ts'
 import { ownLauncher } from './index.ts'
 
-console.log(`${await launch(ownLauncher, `env -i setsid sh -c 'echo $$; exec sleep 1000' & wait`).pid()}`)
+// Like a real daemon, it drops its parent's environment and moves to a new session.
+const startDaemon = `env -i setsid sh -c 'echo $$; exec sleep 1000' & wait`
+
+const pid = await launch(ownLauncher, startDaemon).pid()
+console.log(String(pid))

@@ -1,4 +1,5 @@
-// Runs the same short simulation for every seed, and records the state digest as an event.
+// Runs the same short simulation for every seed, and records the state digest as an event, so that a test can
+// check that the simulation is deterministic.
 
 import { simulateService } from '@quorate/testkit/service'
 import { LockWorkload } from './lock-callers.ts'
@@ -9,5 +10,8 @@ export default () =>
     seed: 2,
     durationMs: 10_000,
     callers: new LockWorkload().callers,
-    check: (_, run) => run.count(`digest ${run.cluster.service(1).replica.admin.inspect(0).digest}`),
+    check(_, run) {
+      const { digest } = run.cluster.service(1).replica.admin.inspect(0)
+      run.count(`digest ${digest}`)
+    },
   })

@@ -12,7 +12,9 @@ export const timeouts = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
 
 export type Nodes = DevGroup<Services>
 
-/** Access token of an operator. Only jobs with a command or request need it. */
+/**
+ * Access token of an operator. It is only required for jobs that run a shell command or send an HTTP request.
+ */
 export const token = 'secret'
 
 export async function openNodes(options: Pick<DevOptions, 'optionsOf'> = {}): Promise<Nodes> {
@@ -25,38 +27,53 @@ export const urlsOf = (nodes: Nodes): string[] => [1, 2, 3].map((nodeid) => node
 
 /** A running CLI command and its output so far. */
 export interface Running {
+  /** One element for each write to stdout, without its trailing newline. */
   readonly out: readonly string[]
+
+  /** The lines written to stderr. */
   readonly problems: readonly string[]
+
+  /** Resolves with the exit code. */
   readonly code: Promise<number>
 
   /** Returns the output as a pipe would receive it. */
   stdout(): string
 
+  /** Like `stdout`, for binary output. */
   bytes(): Buffer
+
+  /** Simulates Ctrl-C. */
   interrupt(): void
 }
 
-export function start(
-  args: readonly string[],
-  {
-    isStdinTerminal = false,
-    input = '' as string | Uint8Array,
-    ask = async (): Promise<string> => `${input}`,
-    /** Called after each line of the output. */
-    printed = async (): Promise<void> => {},
-    progress = undefined as Io['progress'],
-  } = {},
-): Running {
+interface StartOptions {
+  readonly isStdinTerminal?: boolean | undefined
+
+  /** The contents of stdin. */
+  readonly input?: string | Uint8Array | undefined
+
+  /** Replies to a prompt. By default, the reply is `input`. */
+  readonly ask?: (() => Promise<string>) | undefined
+
+  /** Called after each write to stdout, which completes only when this resolves. */
+  readonly printed?: (() => Promise<void>) | undefined
+
+  readonly progress?: Io['progress']
+}
+
+/** Starts a CLI command, and captures its output. */
+export function start(args: readonly string[], options: StartOptions = {}): Running {
+  const { isStdinTerminal = false, input = '', ask = async () => `${input}`, printed, progress } = options
   const controller = new AbortController()
   const out: string[] = []
   const problems: string[] = []
   const written: Buffer[] = []
 
   const write = async (data: string | Uint8Array): Promise<void> => {
-    written.push(Buffer.from(data))
-    const text = `${written.at(-1)}`
-    out.push(text.replace(/\n$/, ''))
-    await printed()
+    const chunk = Buffer.from(data)
+    written.push(chunk)
+    out.push(chunk.toString().replace(/\n$/, ''))
+    await printed?.()
   }
 
   const code = run(args, {
@@ -78,17 +95,18 @@ export function start(
     problems,
     code,
     bytes,
-    stdout: () => `${bytes()}`,
+    stdout: () => bytes().toString(),
     interrupt: () => controller.abort('SIGINT'),
   }
 }
 
+/** Runs a CLI command to completion. */
 export async function finish(...args: string[]) {
   const { out, problems, code } = start(args)
   return { code: await code, out, problems }
 }
 
-/** Runs the CLI in its own terminal. */
+/** Runs the CLI as a child process, on a pseudo-terminal that `script` provides. */
 export function openTerminal(args: string, main = fileURLToPath(new URL('main.ts', import.meta.url))) {
   const command = [process.execPath, ...process.execArgv, main, args].join(' ')
   return spawn('script', ['--quiet', '--command', command, '/dev/null'])

@@ -1,4 +1,7 @@
 // Runs the job state machine without replicas. `Jobs` has a shorthand for each command that the tests need.
+//
+// A *run* is one execution of a job, and may take several *attempts*. The machine requests each attempt as an
+// *effect*, which a node would normally perform. Here, the test starts and finishes the effects instead.
 
 import type { JobSpec } from '@quorate/client'
 import { parseDuration } from '@quorate/client/base'
@@ -10,6 +13,7 @@ import { label } from './nodes.ts'
 import { outputOf } from './output.ts'
 import { type AttemptResult, type Job, type Run, runKey } from './state.ts'
 
+const nodeids = [1, 2, 3]
 const succeeded: AttemptResult = { ok: true, exitCode: 0, message: '' }
 
 /** Simulates three nodes that can run jobs with a shell command. The test decides each run's outcome. */
@@ -19,9 +23,9 @@ export class Jobs {
 
   constructor(start = '2026-01-01T00:00:00Z') {
     this.#startMs = Date.parse(start)
-    this.stage = new MachineStage(jobs, { startMs: this.#startMs, nodeids: [1, 2, 3] })
+    this.stage = new MachineStage(jobs, { startMs: this.#startMs, nodeids })
 
-    for (const nodeid of [1, 2, 3]) {
+    for (const nodeid of nodeids) {
       this.stage.from(nodeid).announce({ labels: [label.command], host: `host${nodeid}` })
     }
   }
@@ -47,7 +51,7 @@ export class Jobs {
     this.stage.advance(0)
   }
 
-  /** Sets the clocks of all nodes. */
+  /** Makes the wall clocks of all nodes jump, without any time passing. */
   setClocks(direction: 'forward' | 'back', duration: string): void {
     const ms = parseDuration(duration) * (direction === 'back' ? -1 : 1)
     this.stage.setClocks(this.stage.clocksAheadMs + ms)
@@ -56,8 +60,11 @@ export class Jobs {
 
   /** Starts a run's current attempt on a node. Returns false if the group rejects the start. */
   begin(run: number, nodeid = 1): boolean {
-    const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.startEffect(this.effect(run)) }]
-    return this.stage.from(nodeid).report({ begun, output: [] }).begun.length === 1
+    const { attempt } = this.get(run)
+    const token = this.stage.startEffect(this.effect(run))
+
+    const accepted = this.stage.from(nodeid).report({ begun: [{ run, attempt, token }], output: [] })
+    return accepted.begun.length === 1
   }
 
   /** Finishes a run's current attempt, successfully by default. */
@@ -81,6 +88,7 @@ export class Jobs {
 
   /** Ids of the runs that have an effect, as strings. */
   get attempted(): string[] {
+    // An effect's key has the form `run 7 of backup`.
     return this.stage.effects.map((key) => `${key.split(' ')[1]}`)
   }
 
@@ -99,18 +107,24 @@ export class Jobs {
   /** Returns the history of a job as lines such as `02:00 succeeded`, the oldest first. */
   history(name: string): string[] {
     return [...this.stage.state.runs.where('job', name)].map(([, { dueMs, untilMs, status }]) => {
-      const until = untilMs === null ? '' : `-${this.#time(untilMs)}`
-      return `${this.#time(dueMs)}${until} ${status}`
+      const until = untilMs === null ? '' : `-${this.#formatTime(untilMs)}`
+      return `${this.#formatTime(dueMs)}${until} ${status}`
     })
   }
 
   output = (run: number): string => outputOf(this.stage.state, this.get(run))
 
-  /** Returns a time as `02:00`, with the date unless it is the first day. */
-  #time(ms: number): string {
+  /**
+   * Formats a time as `02:00`, or as `01-31 02:00` on any day but the first. Seconds and milliseconds appear
+   * only if needed.
+   */
+  #formatTime(ms: number): string {
     const [date, time] = new Date(ms).toISOString().split('T') as [string, string]
+    const shortTime = time.replace(/(:00)?\.000Z$/, '').replace('Z', '')
+    const monthAndDay = date.slice('YYYY-'.length)
+
     const isFirstDay = new Date(this.#startMs).toISOString().startsWith(date)
-    return `${isFirstDay ? '' : `${date.slice(5)} `}${time.replace(/(:00)?\.000Z$/, '').replace('Z', '')}`
+    return isFirstDay ? shortTime : `${monthAndDay} ${shortTime}`
   }
 }
 

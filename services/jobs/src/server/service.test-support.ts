@@ -21,13 +21,16 @@ const defaultOptions = { log: null, limits: { deadlineMs: 60_000 } }
 const token = 'secret'
 export const headers = { authorization: `Bearer ${token}` }
 
-/** Opens the nodes. Only the first two run jobs with handlers. */
+/**
+ * Opens the nodes. All of them run shell commands, but node 3, which the clients list first, runs no
+ * handlers.
+ */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const service = jobService(({ nodeid }) => ({ kinds: nodeid === 3 ? ['command'] : ['command', 'handler'] }))
   const group = await DevGroup.open(service, { ...defaultOptions, ...options })
   await group.createToken('ann', { role: 'operator', token })
 
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
-  const open = (options: { token?: string }) => new JobClient({ urls, responseTimeoutMs: 60_000, ...options })
-  return { group, client: open({ token }), stranger: open({}) }
+  const clientOptions = { urls, responseTimeoutMs: 60_000 }
+  return { group, client: new JobClient({ ...clientOptions, token }), stranger: new JobClient(clientOptions) }
 }

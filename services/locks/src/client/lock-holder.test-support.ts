@@ -7,6 +7,9 @@ const client = new LockClient({ urls: process.argv.slice(2) })
 const session = await client.openSession({ ttlMs: 8_000 })
 const lock = await session.acquire('file')
 
-const send = (): void => void process.send?.({ token: lock.token, isLost: lock.signal.aborted })
-send()
-process.on('message', send)
+function reportLock(): void {
+  process.send?.({ token: lock.token, isLost: lock.signal.aborted })
+}
+
+reportLock()
+process.on('message', reportLock)

@@ -14,13 +14,15 @@ export const ttlMs = 10_000
 
 export type Stage = MachineStage<typeof locks>
 
-/** Returns a service with these sessions. They live for `ttlMs` unless they are kept alive. */
+/** Creates a stage on which these sessions are open. They expire after `ttlMs` unless they are kept alive. */
 export const stageOf = (...sessions: string[]): Stage => stageAt(Date.UTC(2026, 0, 1), ...sessions)
 
-/** Returns a service whose clock starts at `startMs`. */
+/** Like `stageOf`, with a clock that starts at `startMs`. */
 export function stageAt(startMs: number, ...sessions: string[]): Stage {
   const stage = new MachineStage(locks, { startMs, nodeids: [1, 2, 3] })
   for (const id of sessions) stage.submit.openSession({ id, client: 'tests', ttlMs, lockDelayMs: 0 })
+
+  // Discard the events of the setup.
   stage.takeEvents()
   return stage
 }
@@ -34,7 +36,10 @@ export const permits = (lock: string, count: number, of: number): Want => ({
   of,
 })
 
-/** Sends a request, whose id defaults to the session's name. */
+/**
+ * Requests one or more locks. The request's id defaults to the session's name. A deadlock is thrown as a
+ * rejection.
+ */
 export function ask(
   stage: Stage,
   session: string,
@@ -63,6 +68,7 @@ export const release = (stage: Stage, session: string, id: string = session): bo
 export const holders = ({ state }: Stage, lock: string): string[] =>
   [...state.holders.prefix(lockPrefix(lock))].map(([, key]) => shortName(key))
 
+/** Returns short names of the requests that wait for the lock, in queue order. */
 export const waiters = ({ state }: Stage, lock: string): string[] =>
   [...state.queues.prefix(lockPrefix(lock))].map(([, key]) => shortName(key))
 
@@ -72,7 +78,7 @@ function shortName(key: string): string {
   return session === id ? session : `${session}/${id}`
 }
 
-/** Returns the events of one type since the last call of `takeEvents`. */
+/** Consumes all pending events, and returns those of one type. */
 export const eventsOf = <Type extends LockEvent['type']>(
   stage: Stage,
   type: Type,

@@ -28,6 +28,7 @@ export interface AskOptions {
 }
 
 interface CallOptions extends AskOptions {
+  /** Makes the call a long poll, which the node may hold open for this long. */
   readonly holdMs?: number
 }
 
@@ -58,6 +59,7 @@ export class Nodes {
     return this.node(nodeid).replica
   }
 
+  /** Injects an HTTP request into a node, without a socket. A JSON response is parsed. */
   readonly ask = async (
     method: 'GET' | 'POST' | 'PUT' | 'DELETE',
     url: string,
@@ -85,19 +87,16 @@ export class Nodes {
     this.#call(`/queries/locks/${name}`, input, options)
 
   async #call(path: string, input?: object, { holdMs, ...options }: CallOptions = {}): Promise<HttpResponse> {
-    const response = await this.ask(
-      'POST',
-      holdMs === undefined ? path : `${path}?holdMs=${holdMs}`,
-      input,
-      options,
-    )
+    const url = holdMs === undefined ? path : `${path}?holdMs=${holdMs}`
+    const response = await this.ask('POST', url, input, options)
     return response.status === 200 ? { ...response, body: response.body.result } : response
   }
 
   /** Opens a session, and returns its name. */
   async openSession(options: AskOptions & { readonly ttlMs?: number } = {}): Promise<string> {
-    const { ttlMs = 60_000, ...rest } = options
-    return (await this.submit('openSession', { ttlMs }, rest)).body.session
+    const { ttlMs = 60_000, ...askOptions } = options
+    const { body } = await this.submit('openSession', { ttlMs }, askOptions)
+    return body.session
   }
 
   /**
@@ -112,11 +111,8 @@ export class Nodes {
     overrides: object = {},
     options?: CallOptions,
   ): Promise<HttpResponse> {
-    return this.submit(
-      'acquire',
-      { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...overrides },
-      options,
-    )
+    const request = { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...overrides }
+    return this.submit('acquire', request, options)
   }
 
   release(session: string, lock: string, options?: AskOptions): Promise<HttpResponse> {
@@ -142,7 +138,7 @@ export interface Context {
   nodes: Nodes
 }
 
-/** Returns a suite. All its tests use the same nodes, so each test must use its own lock names. */
+/** Returns a suite whose tests share the same nodes, so each test must use its own lock names. */
 export function nodesSuite(name: string, options?: DevOptions): Test<Context> {
   const test = suite<Context>(name)
 

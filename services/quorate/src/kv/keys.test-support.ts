@@ -2,7 +2,7 @@
 
 import type { StoreReplica } from '@quorate/store/internal'
 
-/** @param key must be ASCII */
+/** Creates or overwrites a key on behalf of ann. The key must be ASCII. */
 export const putKey = (
   { submit }: Pick<StoreReplica, 'submit'>,
   key: string,

@@ -1,4 +1,5 @@
-// A minimal gRPC client, which also lets tests misbehave.
+// A minimal gRPC client for the etcd API. It exposes its HTTP/2 session and streams, and reads only on
+// demand, so that tests can play a client that misbehaves.
 
 import {
   type ClientHttp2Session,
@@ -12,18 +13,28 @@ import { readEtcdProtocol } from './protocol.ts'
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 export type Message = any
 
+/** Each gRPC message starts with a compression flag of one byte, followed by its length in four bytes. */
+const header = { bytes: 5, lengthOffset: 1 }
+
+/** A single gRPC call, either unary or streaming. */
 export class Call {
   readonly stream: ClientHttp2Stream
   readonly #method: Method
   readonly #chunks: AsyncIterator<Buffer>
-  #bytes: Buffer = Buffer.alloc(0)
-  #error = 'reset'
+  #buffered: Buffer = Buffer.alloc(0)
+
+  /**
+   * Why the stream closed: the server's status message, `ended` for a status without one, or `reset` if no
+   * status arrived.
+   */
+  #closeReason = 'reset'
 
   constructor(session: ClientHttp2Session, name: string, metadata: OutgoingHttpHeaders) {
     const [service = '', method = ''] = name.split('/')
     const definition = readEtcdProtocol().lookupService(service)
     this.#method = definition.methods[method] as Method
 
+    // In protobufjs, a full name starts with a dot.
     const path = `/${definition.fullName.slice(1)}/${method}`
     this.stream = session.request({
       ':method': 'POST',
@@ -32,50 +43,56 @@ export class Call {
       ...metadata,
     })
 
+    // The status normally arrives in the trailers, but is in the headers of a response without messages.
     const recordStatus = (headers: OutgoingHttpHeaders): void => {
-      if ('grpc-status' in headers) this.#error = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
+      if (!('grpc-status' in headers)) return
+      this.#closeReason = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
     }
     this.stream.on('response', recordStatus).on('trailers', recordStatus)
     this.#chunks = this.stream.on('error', () => {})[Symbol.asyncIterator]()
   }
 
-  /** @param request its byte fields are Buffers or base64 strings */
+  /** Sends a request, whose byte fields may be Buffers or base64 strings. */
   send(request: object): this {
     const type = this.#method.resolvedRequestType as Type
     const bytes = type.encode(type.fromObject(request)).finish()
-    const header = Buffer.alloc(5)
-    header.writeUInt32BE(bytes.length, 1)
+    const prefix = Buffer.alloc(header.bytes)
+    prefix.writeUInt32BE(bytes.length, header.lengthOffset)
 
-    this.stream.write(Buffer.concat([header, bytes]))
+    this.stream.write(Buffer.concat([prefix, bytes]))
     if (!this.#method.requestStream) this.stream.end()
     return this
   }
 
   /** Returns the next response, or `{ error }` once the stream is closed. Nothing is read between calls. */
   async next(): Promise<Message> {
-    if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1)))) {
-      return { error: this.#error }
-    }
+    const hasHeader = await this.#fill(header.bytes)
+    if (!hasHeader) return { error: this.#closeReason }
+
+    const end = header.bytes + this.#buffered.readUInt32BE(header.lengthOffset)
+    const hasMessage = await this.#fill(end)
+    if (!hasMessage) return { error: this.#closeReason }
 
     const type = this.#method.resolvedResponseType as Type
-    const end = 5 + this.#bytes.readUInt32BE(1)
-    const message = type.decode(this.#bytes.subarray(5, end))
-    this.#bytes = this.#bytes.subarray(end)
+    const message = type.decode(this.#buffered.subarray(header.bytes, end))
+    this.#buffered = this.#buffered.subarray(end)
     return type.toObject(message, { longs: Number })
   }
 
   /** Reads until `wanted` bytes are buffered. Returns false if the stream closes first. */
   async #fill(wanted: number): Promise<boolean> {
-    const chunks = [this.#bytes]
+    const chunks = [this.#buffered]
+    let length = this.#buffered.length
 
-    for (let length = this.#bytes.length; length < wanted; ) {
+    while (length < wanted) {
       const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }) as const)
       if (done) return false
+
       chunks.push(value)
       length += value.length
     }
 
-    this.#bytes = Buffer.concat(chunks)
+    this.#buffered = Buffer.concat(chunks)
     return true
   }
 }
@@ -89,11 +106,12 @@ export class GrpcClient implements Disposable {
     this.#metadata = metadata
   }
 
-  /** @param method such as `KV/Put` */
+  /** Starts a call to a method such as `KV/Put`. */
   open(method: string): Call {
     return new Call(this.session, method, this.#metadata)
   }
 
+  /** Sends one request, and returns the first response. */
   ask(method: string, request: object = {}): Promise<Message> {
     return this.open(method).send(request).next()
   }
