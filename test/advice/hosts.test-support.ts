@@ -1,5 +1,6 @@
-// Replicas with real data directories, and the steps that our advice asks of an operator.
-// docs/internals/advice.md lists the advice.
+// The harness for tests that follow our recovery advice step by step, as an operator would. It runs replicas
+// with real data directories, and works on them with the real CLI. The advice is listed in
+// docs/internals/advice.md.
 
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'
@@ -12,8 +13,8 @@ import { equal, is } from 'uvu/assert'
 import { finish } from '../../services/quorate/src/program.test-support.ts'
 
 /**
- * Defines a list of rows. Different functions for `toRow` stand for different builds, or for an impure
- * reducer.
+ * Defines a machine whose state is a list of rows. Different functions for `toRow` stand for different
+ * builds, or for an impure reducer.
  */
 export const defineRows = (toRow = (input: string): string => input) =>
   defineMachine({
@@ -26,7 +27,7 @@ export const defineRows = (toRow = (input: string): string => input) =>
 type Rows = ReturnType<typeof defineRows>
 type Options = Partial<ReplicaOptions<Rows>>
 
-/** Runs a command that must succeed, and returns its output. */
+/** Runs a CLI command that must succeed, and returns its output. */
 export async function quorate(...args: string[]): Promise<string> {
   const { code, out, problems } = await finish(...args)
   is(code, 0, problems.join('\n'))
@@ -94,7 +95,7 @@ export class Hosts {
     for (const nodeid of nodeids) this.#running.delete(nodeid)
   }
 
-  /** Adds a row, and waits until these nodes applied it. */
+  /** Adds a row, and waits until these nodes have applied it. */
   async add(row: string, nodeids = [...this.#running.keys()]): Promise<void> {
     const replicas = nodeids.map((nodeid) => this.replica(nodeid))
     await Promise.all(replicas.map((replica) => replica.ready()))
@@ -111,26 +112,21 @@ export class Hosts {
     })
   }
 
-  /** Backs up a stopped node, and returns the file. */
+  /** Backs up a stopped node, and returns the path of the backup. */
   async backUp(directory: string): Promise<string> {
     const file = this.unusedPath()
     await quorate('backup', file, '--storage', directory)
     return file
   }
 
-  /** The options stand in for corosync.conf, from which a real host takes its node id and the voters. */
+  /** Restores a backup into a node's data directory. */
   async restore(file: string, nodeid = 1): Promise<void> {
-    await quorate(
-      'restore',
-      file,
-      this.directory(nodeid),
-      '--node',
-      `${nodeid}`,
-      '--voters',
-      `${this.#options.voters ?? this.#nodeids}`,
-    )
+    // A real host would read its node id and the voters from corosync.conf.
+    const voters = this.#options.voters ?? this.#nodeids
+    await quorate('restore', file, this.directory(nodeid), '--node', `${nodeid}`, '--voters', `${voters}`)
   }
 
+  /** Waits until a node reports this reason for being unavailable. */
   async waitForObstacle(nodeid: number, reason: string): Promise<void> {
     await waitUntil(() => this.replica(nodeid).status.obstacle?.reason === reason, reason)
   }

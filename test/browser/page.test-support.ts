@@ -8,25 +8,28 @@ import * as uvu from 'uvu'
 import { build } from 'vite'
 import { type Services, service } from '../../services/quorate/src/serve.ts'
 
+type PageOptions = BrowserContextOptions & Partial<typeof overHttp>
+
 export interface PageContext {
   group: DevGroup<Services>
   browser: Browser
 
   /** Opens the web page of node 1. `address` is the part of the URL after `#/`, such as `jobs`. */
-  show(address: string, options?: BrowserContextOptions & Partial<typeof overHttp>): Promise<Page>
+  show(address: string, options?: PageOptions): Promise<Page>
 }
 
 /** Makes the page fall back to HTTP, so that a test can intercept individual calls. */
 export const overHttp = { rejectsWebSockets: true }
 
-const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
+/** Empty if Chromium is not installed. */
+const chromiumPath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
 
 type AddTest = (name: string, test: uvu.Callback<PageContext>) => void
 
 /** Returns a suite, and the function that adds tests to it. Without a browser, they are skipped. */
 export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>; readonly test: AddTest } {
   const suite = uvu.suite<PageContext>(name)
-  if (executablePath === '') {
+  if (chromiumPath === '') {
     console.log(`"${name}" is skipped. It needs a browser: apt-get install chromium.`)
     return { suite, test: suite.skip }
   }
@@ -34,17 +37,8 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
   suite.before(async (context) => {
     await build({ root: 'packages/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { log: null, optionsOf: () => ({ storage: undefined }) })
-    context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
-
-    context.show = async (address, { rejectsWebSockets, ...options } = {}) => {
-      const browserContext = await context.browser.newContext(options)
-      browserContext.setDefaultTimeout(hangLimitMs)
-      if (rejectsWebSockets) await browserContext.routeWebSocket('**/websocket', (socket) => socket.close())
-
-      const page = await browserContext.newPage()
-      await page.goto(`${context.group.url(1)}/#/${address}`)
-      return page
-    }
+    context.browser = await chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox'] })
+    context.show = (address, options) => openPage(context, address, options)
   })
 
   suite.after.each(async ({ browser }) => {
@@ -52,9 +46,25 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
   })
 
   suite.after(async ({ browser, group }) => {
+    // Either may be missing if the setup failed.
     await browser?.close()
     await group?.close()
   })
 
   return { suite, test: suite }
+}
+
+/** Opens the page in a new browser context, so that it shares no storage with other pages. */
+async function openPage(
+  { browser, group }: PageContext,
+  address: string,
+  { rejectsWebSockets, ...options }: PageOptions = {},
+): Promise<Page> {
+  const browserContext = await browser.newContext(options)
+  browserContext.setDefaultTimeout(hangLimitMs)
+  if (rejectsWebSockets) await browserContext.routeWebSocket('**/websocket', (socket) => socket.close())
+
+  const page = await browserContext.newPage()
+  await page.goto(`${group.url(1)}/#/${address}`)
+  return page
 }

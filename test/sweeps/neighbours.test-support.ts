@@ -8,14 +8,16 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, timeouts } from '../../services/quorate/src/program.test-support.ts'
 import { service } from '../../services/quorate/src/serve.ts'
 
-/** Occurs in the names and values of foreign things, and in no request of the sweep. */
+/**
+ * A marker in foreign names and values. The sweep never sends it, so a response that contains it is a leak.
+ */
 export const secret = 'hushed'
 
 /** Each name is used for a key, a lock, a session, a job and a handler. */
 export const names = { own: 'app/thing', foreign: 'other/thing', unused: 'other/empty' } as const
 
 /** Foreign names that sort directly before and after the prefix `app/`. */
-const hidden = [`app.${secret}`, `app0${secret}`]
+const adjacentNames = { before: `app.${secret}`, after: `app0${secret}` }
 
 export const prefixesOf = (prefix: string): NonNullable<Identity['prefixes']> => ({
   keys: [prefix],
@@ -23,18 +25,28 @@ export const prefixesOf = (prefix: string): NonNullable<Identity['prefixes']> =>
   jobs: [prefix],
 })
 
-/** Finds the names and sessions of `app/`, whose contents may mention foreign things. */
-const isOwn = /app\/|(client|operator):/
+/** Decides from a table entry's JSON whether it belongs to the other tenant. */
+function isForeignEntry(json: string): boolean {
+  const mentionsOtherTenant = /other\/|rival/.test(json) || json.includes(secret)
+
+  // The sweep's own entries may mention foreign names too. They have its prefix or one of its sessions.
+  const belongsToSweep = /app\/|(client|operator):/.test(json)
+  return mentionsOtherTenant && !belongsToSweep
+}
+
+function formatEntry(entry: unknown): string {
+  return JSON.stringify(entry, (_, value) => (typeof value === 'bigint' ? `${value}` : value))
+}
 
 export class Neighbours {
   readonly nodes: Nodes
 
-  /** Token of `rival`, an operator without restrictions, who owns all foreign things. */
+  /** Token of `rival`, an operator without restrictions, who owns all foreign resources. */
   readonly rival: string
 
-  readonly #end = new AbortController()
-  readonly #working: Promise<void>[] = []
-  #stirred = 0
+  readonly #closing = new AbortController()
+  readonly #workers: Promise<void>[] = []
+  #stirCount = 0
 
   private constructor(nodes: Nodes, rival: string) {
     this.nodes = nodes
@@ -43,10 +55,9 @@ export class Neighbours {
 
   static async open(): Promise<Neighbours> {
     const nodes = await DevGroup.open(service, { insecure: false, log: null, limits: { deadlineMs: 60_000 } })
-    const neighbours = new Neighbours(
-      nodes,
-      await nodes.createToken('rival', { role: 'operator', prefixes: null }),
-    )
+    const rivalToken = await nodes.createToken('rival', { role: 'operator', prefixes: null })
+
+    const neighbours = new Neighbours(nodes, rivalToken)
     await neighbours.#plantForeign()
     return neighbours
   }
@@ -67,55 +78,61 @@ export class Neighbours {
   /**
    * Calls an operation, such as `commands/jobs/run`, and returns its result.
    *
-   * @throws {Error} it is rejected
+   * @throws {Error} if the call is rejected
    */
   async call<T>(token: string, operation: string, input: object): Promise<T> {
     return (await this.ask<{ result: T }>(token, 'POST', `/${operation}`, input)).result
   }
 
-  /** Creates one thing of each kind with this name, or restores it. `text` becomes its content. */
+  /** Creates or restores a key, two jobs and a held lock under this name, each with `text` as its content. */
   async plant(token: string, name: string, text: string): Promise<void> {
-    const put = (job: string, fields: object) =>
+    const putJob = (job: string, fields: object) =>
       this.call(token, 'commands/jobs/put', { job, spec: { handler: name, input: text, ...fields } })
 
     await this.ask(token, 'PUT', `/keys/${encodeURIComponent(name)}?ttlMs=3600000`, text)
-    await put(name, { overlap: 'allow' })
-    await put(`${name}/hourly`, { every: '50m' })
+    await putJob(name, { overlap: 'allow' })
+    await putJob(`${name}/hourly`, { every: '50m' })
     await this.hold(token, name, text)
   }
 
-  /** Lets a client hold the lock with this name, in a session with the same name. */
+  /** Acquires the lock with this name in shared mode, in a session with the same name. */
   async hold(token: string, name: string, text: string): Promise<void> {
-    const opening = { id: name, ttlMs: 300_000 }
-    const { session } = await this.call<{ session: string }>(token, 'commands/locks/openSession', opening)
+    const sessionOptions = { id: name, ttlMs: 300_000 }
+    const { session } = await this.call<{ session: string }>(
+      token,
+      'commands/locks/openSession',
+      sessionOptions,
+    )
 
     const wants = [{ mode: 'shared', lock: name }]
     await this.call(token, 'commands/locks/acquire', { session, id: 'held', wants, value: text })
   }
 
   /**
-   * Creates foreign things of every kind, so that every watch has something to report. Returns their name.
+   * Creates foreign resources of every kind, so that every watch has something to report. Returns their name.
    */
   async stir(): Promise<string> {
-    const name = `other/${secret}${++this.#stirred}`
+    this.#stirCount += 1
+    const name = `other/${secret}${this.#stirCount}`
+
     await this.plant(this.rival, name, secret)
     return name
   }
 
-  /** Returns the foreign part of the state, and the parts that concern everybody. */
+  /** Returns everything that the sweep must leave unchanged: the foreign entries and the group-wide state. */
   async capture(): Promise<unknown> {
     const { replica, service } = this.nodes.node(1)
     const state = await replica.read((state) => state)
 
     const entries = Object.values(state)
-      .flatMap((part) => Object.values(part))
-      // The labels of a node have the handlers of all applications.
+      .flatMap((serviceState) => Object.values(serviceState))
+      // Skip the nodes, because their labels list the job handlers of both tenants.
       .filter((table) => table !== state.jobs.nodes)
       .flatMap((table) => (table instanceof Table ? [...table] : []))
-      .map((entry) => JSON.stringify(entry, (_, part) => (typeof part === 'bigint' ? `${part}` : part)))
+      .map(formatEntry)
 
     return {
-      entries: entries.filter((entry) => /other\/|hushed|rival/.test(entry) && !isOwn.test(entry)),
+      entries: entries.filter(isForeignEntry),
       paused: state.locks.paused,
       drains: replica.status.drains,
       identities: service.identities.list(),
@@ -123,23 +140,30 @@ export class Neighbours {
   }
 
   async close(): Promise<void> {
-    this.#end.abort()
-    await Promise.all(this.#working)
+    this.#closing.abort()
+    await Promise.all(this.#workers)
     await this.nodes.close()
   }
 
-  /** Run 1 is in progress on node 1. Run 2 is in progress on node 2, whose drain names it. */
+  /**
+   * Creates the other tenant's resources, and starts run 1 on node 1 and run 2 on node 2. Node 2 is then
+   * drained, so that the status of its drain mentions a foreign run.
+   */
   async #plantForeign(): Promise<void> {
     const { foreign } = names
-    for (const name of [foreign, ...hidden]) await this.plant(this.rival, name, secret)
+    for (const name of [foreign, adjacentNames.before, adjacentNames.after]) {
+      await this.plant(this.rival, name, secret)
+    }
+
     await this.#startRun(1, foreign)
-    await this.#startRun(2, hidden[0] as string)
+    await this.#startRun(2, adjacentNames.before)
     await this.call(this.rival, 'commands/admin/drain', { node: 2 })
   }
 
+  /** Starts a job run that logs the secret and then stays in progress until `close` is called. */
   async #startRun(nodeid: number, name: string): Promise<void> {
     const client = new JobClient({ urls: [this.nodes.url(nodeid)], token: this.rival, ...timeouts })
-    const closed = this.#end.signal
+    const closed = this.#closing.signal
     const working = client.work(
       {
         [name]: ({ log }) => {
@@ -150,7 +174,7 @@ export class Neighbours {
       { signal: closed },
     )
 
-    this.#working.push(working.finally(() => client.close()))
+    this.#workers.push(working.finally(() => client.close()))
 
     const [run] = await client.run(name)
     await waitUntil(async () => (await client.output(run as number)) !== '')

@@ -1,4 +1,4 @@
-// Sends the requests that test/support/openapi.ts makes.
+// Sends the requests that test/support/openapi.ts generates, without validating or normalizing them.
 
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
@@ -6,24 +6,28 @@ import { text } from 'node:stream/consumers'
 import { bytesOf, formatTarget, type Parts, type Route } from '@quorate/test-support/openapi'
 import { token } from '../../services/quorate/src/program.test-support.ts'
 
-/** Writes numbers that JSON lacks as other languages do, or in the way that JSON.parse reads as infinite. */
-const formatJson = (body: unknown): string =>
-  JSON.stringify(body, (_, value) => (typeof value === 'number' ? `<<${value}>>` : value))
-    .replaceAll(/"<<(.*?)>>"/g, '$1')
-    .replace('Infinity', '1e999')
+/**
+ * Like `JSON.stringify`, but does not turn non-finite numbers into `null`. NaN is written as `NaN`, as some
+ * other languages do, and infinity as `1e999`, which `JSON.parse` reads back as infinity.
+ */
+function formatJson(body: unknown): string {
+  // A replacer's strings get quoted, so mark the numbers first and unquote them afterwards.
+  const marked = JSON.stringify(body, (_, value) => (typeof value === 'number' ? `<<${value}>>` : value))
+  return marked.replaceAll(/"<<(.*?)>>"/g, '$1').replace('Infinity', '1e999')
+}
 
 export interface HttpResponse {
   readonly status: number
 
-  /** The parsed JSON, or `undefined` for other types. */
+  /** The parsed JSON, or `undefined` for other content types. */
   readonly body: { readonly error?: { code: string; message: string } } | undefined
 }
 
 /**
- * Sends a request without our clients, and without `fetch`, which would simplify the path. Returns once the
+ * Sends a request without our clients, and without `fetch`, which would normalize the path. Returns once the
  * response headers have arrived.
  *
- * @param namesIn where the parameters of the path are sent
+ * @param namesIn whether path parameters are sent in the path or in the query string
  */
 export async function begin(
   url: string,
@@ -33,26 +37,31 @@ export async function begin(
   signal: AbortSignal = new AbortController().signal,
 ): Promise<IncomingMessage> {
   const { hostname, port, pathname } = new URL(url)
-  const type = body !== undefined && { 'content-type': isBodyText ? 'text/plain' : 'application/json' }
-  const sent = request({
+  const basePath = pathname.replace(/\/$/, '')
+  const contentType = isBodyText ? 'text/plain' : 'application/json'
+  const bodyHeaders = body === undefined ? {} : { 'content-type': contentType }
+
+  const outgoing = request({
     method,
     hostname,
     port,
     signal,
-    path: `${pathname.replace(/\/$/, '')}${formatTarget(template, { path, query }, namesIn)}`,
-    headers: { authorization: `Bearer ${token}`, ...type, ...headers },
+    path: basePath + formatTarget(template, { path, query }, namesIn),
+    headers: { authorization: `Bearer ${token}`, ...bodyHeaders, ...headers },
   })
 
   const encode = isBodyText ? bytesOf : formatJson
-  sent.end(body === undefined ? undefined : encode(body))
+  outgoing.end(body === undefined ? undefined : encode(body))
 
-  const [response] = (await once(sent, 'response')) as [IncomingMessage]
+  const [response] = (await once(outgoing, 'response')) as [IncomingMessage]
   return response
 }
 
-/** Like `begin`, but reads the response body. */
-export async function send(...request: Parameters<typeof begin>): Promise<HttpResponse> {
-  const response = await begin(...request)
+/**
+ * Like `begin`, but also reads a JSON body. Any other body is discarded, since it may be an endless stream.
+ */
+export async function send(...args: Parameters<typeof begin>): Promise<HttpResponse> {
+  const response = await begin(...args)
   const status = response.statusCode ?? 0
 
   if (response.headers['content-type']?.startsWith('application/json')) {

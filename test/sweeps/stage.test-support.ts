@@ -1,4 +1,6 @@
-// The nodes that the sweeps talk to, and what their routes receive.
+// The setup for the sweeps that send unusual values to every route: three nodes, with nginx in front of node
+// 1 if it is installed. The stage records the values that reach the handlers, so that a test can check that
+// they arrived intact.
 
 import { subscribe } from 'node:diagnostics_channel'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
@@ -8,9 +10,23 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, openNodes, timeouts, token } from '../../services/quorate/src/program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */
-const collectLeaves = (value: unknown): unknown[] =>
-  typeof value === 'object' && value !== null ? Object.entries(value).flat().flatMap(collectLeaves) : [value]
+function collectLeaves(value: unknown): unknown[] {
+  if (typeof value !== 'object' || value === null) return [value]
+  return Object.entries(value).flat().flatMap(collectLeaves)
+}
 
+/** Returns the values in a Fastify request's path, query, body and `If-Match` header. */
+function collectRequestValues({ params, query, body, headers }: Record<string, unknown>): unknown[] {
+  const bodyValues = Buffer.isBuffer(body) ? [body, body.toString()] : collectLeaves(body)
+
+  // An entity tag is a number in double quotes.
+  const { 'if-match': entityTag = '' } = headers as Record<string, string>
+  const tagNumber = Number.parseFloat(entityTag.slice(1))
+
+  return [...collectLeaves([params, query]), ...bodyValues, tagNumber]
+}
+
+/** A client for each built-in service, all with the operator's token. */
 export class Clients implements AsyncDisposable {
   readonly options
   readonly store: StoreClient
@@ -42,32 +58,30 @@ export class Stage {
   readonly received: unknown[] = []
 
   readonly #nginx: Nginx | null
-  #names = 0
+  #nameCount = 0
 
   private constructor(nodes: Nodes, nginx: Nginx | null) {
     this.nodes = nodes
     this.url = nodes.url(1)
     this.#nginx = nginx
-    this.ways = new Map([['directly', this.url], ...(nginx ? [['through nginx', nginx.url] as const] : [])])
+
+    const urls = new Map([['directly', this.url]])
+    if (nginx !== null) urls.set('through nginx', nginx.url)
+    this.ways = urls
 
     observeInputs((input) => this.received.push(...collectLeaves(input)))
-
     subscribe('tracing:fastify.request.handler:start', (message) => {
-      const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
-      const { 'if-match': tag = '' } = headers as Record<string, string>
-
-      this.received.push(
-        ...collectLeaves([params, query]),
-        ...(Buffer.isBuffer(body) ? [body, body.toString()] : collectLeaves(body)),
-        Number.parseFloat(tag.slice(1)),
-      )
+      const { request } = message as { request: Record<string, unknown> }
+      this.received.push(...collectRequestValues(request))
     })
   }
 
   static async open(): Promise<Stage> {
     const nodes = await openNodes()
-    // With a path in `proxy_pass`, nginx decodes the path of each request, and simplifies it.
-    return new Stage(nodes, hasNginx ? await Nginx.open(`${nodes.url(1)}/`, '/quorate/') : null)
+
+    // With a path in `proxy_pass`, nginx decodes and normalizes the path of each request.
+    const nginx = hasNginx ? await Nginx.open(`${nodes.url(1)}/`, '/quorate/') : null
+    return new Stage(nodes, nginx)
   }
 
   /** Resolves when a route has received the value, or when the signal has fired. */
@@ -75,9 +89,10 @@ export class Stage {
     return waitUntil(() => signal.aborted || this.received.includes(value))
   }
 
-  /** Returns a name that nothing has yet. */
+  /** Returns a name that has not been used before. */
   newName(): string {
-    return `sample${++this.#names}`
+    this.#nameCount += 1
+    return `sample${this.#nameCount}`
   }
 
   async close(): Promise<void> {
