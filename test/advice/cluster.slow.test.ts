@@ -32,6 +32,7 @@ debianTest(
     const key = hosts.unusedPath()
     const storage = hosts.directory(1)
     for (const path of [conf, key]) writeFileSync(path, 'old')
+    // Resolves to 'unused', or to the text of the error.
     const check = () => checkUnused({ ...hostPaths, conf, key, storage }).then(() => 'unused', String)
 
     for (const path of [conf, key]) {

@@ -10,6 +10,7 @@ import { decodeMessage, encodeMessage } from '../../packages/core/src/wire/messa
 import { waitUntil } from '../support/wait-until.ts'
 import { Hosts } from './hosts.test-support.ts'
 
+/** Rewrites an INSTALL so that its chosen log ends at index 1. Other events pass unchanged. */
 function cutChosenLog(event: TransportEvent): TransportEvent {
   if (event.type !== 'message') return event
 

@@ -107,6 +107,7 @@ test("if all voters are empty, force continues with a learner's data", async () 
   hosts.moveAway(voters)
   await hosts.start(voters)
 
+  // No voter is missing, so only the learner's data from the earlier group can block the bootstrap.
   const reportsEarlierGroup = (nodeid: number): boolean => {
     const { obstacle } = hosts.replica(nodeid).status
     return obstacle?.reason === 'bootstrap' && obstacle.missing.length === 0
@@ -169,6 +170,7 @@ test('the state before a destructive command is found in the log, and restored',
   await hosts.stop()
   const [directory = ''] = hosts.moveAway()
 
+  // Each line of the log starts with the index of its entry.
   const log = await quorate('log', directory)
   const index = Number(/^ *(\d+) .*destructive/m.exec(log)?.[1])
   const file = hosts.unusedPath()

@@ -40,6 +40,7 @@ test('if a replay cannot reproduce the state, a backup of a running node saves i
 })
 
 test('the only node that ran a poisonous command starts empty and joins the repaired majority', async () => {
+  // The input 'poison' recurses until the stack overflows. Only nodes 2 and 3 have this bug.
   const overflow = (input: string): string => (input === 'poison' ? `${overflow(input)}.` : input)
   const repaired = { machine: defineRows((input) => (input === 'poison' ? 'handled' : input)) }
 
@@ -81,6 +82,7 @@ test('if no node opens, accepting the history of the newest directory keeps all 
   await hosts.waitForObstacle(chosen, 'lost-data')
   hosts.replica(chosen).admin.force({})
 
+  // The changed reducer replayed both commands, so the rows are now in upper case.
   await hosts.assertRows(['A', 'B'])
 })
 

@@ -32,6 +32,7 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
       const store = new quorate.StoreClient({ urls })
       const watch = store.watch('a/', { signal: controller.signal })
       await watch.next()
+      // A browser must neither resolve the dots in the key nor strip the value's byte order mark.
       await store.put('a/../b', '\ufeffä')
       const { value: change } = await watch.next()
       const conflict = await store.put('a/../b', '', { condition: 'absent' }).catch(({ code }) => code)
@@ -49,6 +50,7 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
     [group.url(3), group.url(2)],
   )
 
+  // The two booleans: the lock's token was valid, and closing the client aborted the lock's signal.
   equal(results, ['a/../b', '\ufeffä', 'revision-mismatch', true, true, null])
 })
 
@@ -71,14 +73,14 @@ test('the page makes its calls on a WebSocket, under its own security policy', a
   const page = await show('')
   const posts: string[] = []
   page.on('request', (request) => request.method() === 'POST' && posts.push(request.url()))
-  const received = new Promise((resolve) =>
+  const eventReceived = new Promise((resolve) =>
     page.on('websocket', (socket) =>
       socket.on('framereceived', ({ payload }) => payload.includes('event: ') && resolve(null)),
     ),
   )
 
   await page.reload()
-  await received
+  await eventReceived
 
   equal(posts, [])
 })

@@ -24,8 +24,8 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   await store.submit.transact({ comparisons: [], success: [put], failure: [], caller })
   await putKey(store, 'ttl', '1', 3_000_000)
 
-  const listAttached = (): string[] => [...store.state.attached].map(([name]) => name)
-  const before = listAttached()
+  const listLeasedKeys = (): string[] => [...store.state.attached].map(([name]) => name)
+  const before = listLeasedKeys()
 
   for (const key of ['ttl', 'etcd']) {
     const page = await show(`keys/${key}`)
@@ -33,13 +33,14 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
     await findValue(page).fill('2')
     await press(page, 'Save')
     await page.getByText(`Saved ${key}.`).waitFor()
-    equal(listAttached(), before)
+    equal(listLeasedKeys(), before)
     is(await page.getByLabel('expires after').count(), key === 'etcd' ? 0 : 1)
 
+    // Revert the newest change, once the history shows both.
     await page.locator('.changes li').nth(1).waitFor()
     for (const _ of ['ask', 'confirm']) await page.locator('.changes li').first().getByRole('button').click()
     await page.getByText(`Reverted ${key}.`).waitFor()
-    equal(listAttached(), before)
+    equal(listLeasedKeys(), before)
   }
 })
 
@@ -70,7 +71,7 @@ test('a saved job stays paused', async ({ group, show }) => {
 
 test('a setting for one node is never saved on another', async ({ group, show }) => {
   const page = await show('settings', overHttp)
-  const save = async (): Promise<void> => {
+  const saveAndCheckOtherNodes = async (): Promise<void> => {
     await press(page, 'Save')
     await page.locator('dialog .problem').or(page.getByText('http.deadlineMs is ')).waitFor()
 
@@ -90,12 +91,12 @@ test('a setting for one node is never saved on another', async ({ group, show })
     const url = route.request().url().replace(group.url(1), group.url(3))
     await route.fulfill({ response: await route.fetch({ url }) })
   })
-  await save()
+  await saveAndCheckOtherNodes()
   await page.unrouteAll()
   await group.crash(1)
 
   try {
-    await save()
+    await saveAndCheckOtherNodes()
     await page.getByText('The node does not respond').or(page.getByText('may have been made')).waitFor()
   } finally {
     await group.restart(1)
@@ -107,15 +108,16 @@ test('each form keeps its edits when the user leaves it, until they are discarde
   await putKey(group.node(1).replica.part('store'), 'draft', 'old')
   const job = { name: 'draft', spec: { handler: 'old' }, condition: 'any', by: 'ann' } as const
   await group.node(1).replica.part('jobs').submit.put(job)
-  await using other = await DevGroup.open(allocator, { log: null })
+  await using allocatorGroup = await DevGroup.open(allocator, { log: null })
 
+  // `opener` is the button that opens the form, if its address alone does not.
   for (const [url, address, label, opener] of [
     [group.url(1), 'keys/draft', 'Value'],
     [group.url(1), 'new-key', 'Name'],
     [group.url(1), 'jobs/draft/edit', 'Name of the function'],
     [group.url(1), 'new-job', 'Name'],
     [group.url(1), 'settings', 'Value', 'Change locks.ttlMsMax'],
-    [other.url(1), 'command/allocate', 'owner'],
+    [allocatorGroup.url(1), 'command/allocate', 'owner'],
   ] as const) {
     const page = await show('')
     await page.goto(`${url}/#/${address}`)

@@ -77,6 +77,7 @@ test('an error from the nodes disappears when the user edits the job again', asy
 test('the form shows the defaults that fit the job', async (context) => {
   await putJob(context, 'hourly', { every: '1h', command: 'true', overlap: 'skip' })
   await putJob(context, 'next', { after: 'hourly', request: { url: 'http://127.0.0.1:1' } })
+  // Returns the selected overlap policy, and the placeholder of the timeout.
   const readDefaults = async (job: string): Promise<(string | null)[]> => {
     const page = await context.show(`jobs/${job}`)
     await page.getByRole('button', { name: 'Edit' }).click()
@@ -112,6 +113,7 @@ test("a run's output keeps streaming after the node that serves the page dies", 
 })
 
 test('each attempt of a run shows its own outcome and coloured output', async (context) => {
+  // Prints green text with an HTML tag that must stay text. Only the second attempt succeeds.
   const command = 'printf "\\033[32m<b>try $QUORATE_ATTEMPT\\033[0m"; [ $QUORATE_ATTEMPT = 2 ] || exit 7'
   await putJob(context, 'retried', { command, retries: 1, retryAfter: '1s' })
   const page = await context.show('jobs/retried')
@@ -121,6 +123,7 @@ test('each attempt of a run shows its own outcome and coloured output', async (c
   await page.getByText('try 2').waitFor()
 
   equal(await page.locator('.attempt .coloured').allTextContents(), ['<b>try 2', '<b>try 1'])
+  // The summary's cells run together: attempt, status, node, duration and exit code.
   match((await page.locator('.attempt summary').last().textContent()) ?? '', /Attempt 1failednode \d.* s.*7/)
 })
 
@@ -140,6 +143,7 @@ test('the list shows the state of each job, and the totals filter it', async (co
 test('a new job appears in the list immediately, before the node reports the change', async (context) => {
   await putJob(context, 'older', { command: 'true' })
   const page = await context.show('overview', overHttp)
+  // The request is never completed, so the page receives no changes.
   await page.route('**/watches/jobs/changes', () => undefined)
 
   await page.goto(`${context.group.url(1)}/#/new-job`)
@@ -240,6 +244,7 @@ test('readers see why they cannot start or change a job', async (context) => {
 })
 
 test('in the timeline, a failure on one node covers the successes of the others', async (context) => {
+  // The three runs have consecutive ids, so exactly one of them fails.
   await putJob(context, 'fleet', { nodes: 'every', command: '[ $((QUORATE_RUN % 3)) = 0 ] && exit 1; true' })
   await context.group.node(2).replica.part('jobs').submit.run({ name: 'fleet', by: 'ann' })
 
@@ -247,6 +252,7 @@ test('in the timeline, a failure on one node covers the successes of the others'
   await row.locator('a.succeeded').nth(1).waitFor()
   await row.locator('a.failed').waitFor()
 
+  // The last link is drawn on top of the others.
   is(await row.getByRole('link').last().getAttribute('class'), 'failed')
 })
 

@@ -12,8 +12,8 @@ const { suite, test } = pageSuite("a user's service on the web page")
 
 const openAllocator = () => DevGroup.open(v1, { log: null, limits: { deadlineMs: 60_000 } })
 
-async function show({ show }: PageContext, url: string, width = 1280): Promise<Page> {
-  const page = await show('', { viewport: { width, height: 800 } })
+async function show({ show }: PageContext, url: string, viewportWidth = 1280): Promise<Page> {
+  const page = await show('', { viewport: { width: viewportWidth, height: 800 } })
   await page.goto(url)
   return page
 }
@@ -56,6 +56,7 @@ test('forms submit commands, and the tables and timers show the results', async 
   await page.getByRole('option', { name: 'bob' }).waitFor({ state: 'detached' })
   await page.getByRole('option', { name: '10.0.0.1' }).click()
   await page.locator('.changes').getByText('allocate').waitFor()
+  // Dates must not appear in their JSON encoding.
   is(await page.getByText('$date').count(), 0)
 
   await page.getByRole('link', { name: 'Timers' }).click()
@@ -72,6 +73,7 @@ test('an effect shows its last error, even on a phone', async (context) => {
   await page.getByRole('option', { name: 'notify' }).click()
   await page.locator('.facts').getByText('responded with 404').waitFor()
 
+  // The content is no wider than the viewport.
   is(await page.evaluate('document.querySelector("main").scrollWidth'), 390)
 })
 

@@ -17,6 +17,7 @@ test('problems and events link to their job, run and node', async ({ group, show
 
   const page = await show('overview')
   const problem = page.getByLabel('Problems').getByRole('listitem').filter({ hasText: 'is failing' })
+  // The page offers a link in place of the CLI command.
   is((await problem.textContent())?.includes('quorate job'), false)
 
   await problem.getByRole('link', { name: 'Job a/broken' }).click()
@@ -59,6 +60,7 @@ test('the log shows a readable line for each record', async ({ group, show }) =>
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.filter({ hasText: 'app/size' }).waitFor()
 
+  // No row falls back to raw JSON.
   equal(
     (await rows.allTextContents()).filter((text) => /[{}]/.test(text)),
     [],
@@ -93,6 +95,7 @@ test('a store with 20,000 keys shows all its folders, and a search finds any key
   const page = await show('keys')
   const findRow = (name: string) => page.getByRole('treeitem', { name: new RegExp(`(^|\\s)${name}$`) })
   await findRow('the-last').waitFor()
+  // A folder's row shows its name and its number of keys.
   for (const name of ['/ 20,000', 'registry/ 20,000', 'pods/ 10,000']) await findRow(name).click()
   await findRow('0').waitFor()
 

@@ -92,11 +92,13 @@ test('the history shows who changed a key, and each change can be reverted', asy
   }
 
   match((await changes.first().textContent()) ?? '', 'changed by ann')
+  // Reverting the newest change restores the bytes, and adds a third change.
   equal(await revert(0, 3), bytes)
 
   // The editor would save the base64 of these bytes as text.
   await page.getByText('The value is not text').waitFor()
   is(await page.getByRole('button', { name: 'Save' }).count(), 0)
+  // Reverting the key's creation deletes it, and reverting that deletion brings it back.
   is(await revert(2, 4), null)
   equal(await revert(0, 5), bytes)
 })
@@ -160,6 +162,7 @@ test('a holder is named after its application and host, and the locks tile count
   await session.acquire('named')
 
   const page = await show('overview')
+  // The tile's label and its count have no space between them.
   await page.getByLabel('The service locks').getByText('held1', { exact: true }).waitFor()
   await page.getByLabel('The service locks').getByRole('link').click()
   await page.getByRole('option', { name: `on ${hostname()} (pid ${process.pid})` }).waitFor()
@@ -199,6 +202,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
   const field = page.getByLabel('Value', { exact: true })
 
   await field.fill('12')
+  // Type another character while the request is in flight.
   await page.route('**/commands/store/put', async (route) => {
     await field.press('3')
     await route.continue()
@@ -407,6 +411,7 @@ test('the list of sessions shows how many requests each session has', async (con
   const page = await context.show('sessions')
   const row = page.getByRole('option', { name: session })
 
+  // One request covers both locks.
   is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '1')
   is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Requests')
 
@@ -450,6 +455,7 @@ test('the editor shows how long a lease lasts, even after the clocks were set', 
     const page = await context.show('keys/leased')
     const seconds = Number(await page.getByLabel('expires after').inputValue())
 
+    // The TTL is 3,000 s. An error of one hour in either direction would fall outside this range.
     is(seconds > 1 && seconds < 4_000, true, `${seconds} s`)
   } finally {
     Date.now = now
@@ -479,6 +485,7 @@ test('older entries that arrive after the filter changed are discarded', async (
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.first().waitFor()
 
+  // Hold back the request for the next page of older entries. A page has 200 records.
   const intercepted = new Promise<Route>((resolve) =>
     page.route('**/queries/admin/log', (route) => {
       const { limit, before } = JSON.parse(`${route.request().postData()}`)

@@ -52,6 +52,7 @@ function findProblem({ expectedError, mayBeLong }: Case, messages: readonly stri
 }
 
 function checkOutput(output: string): void {
+  // `start` is the first line of the case that contains the error, or `undefined` in the prelude.
   const errors = [...output.matchAll(/cases\.mts\((\d+),\d+\): error TS\d+: (.*(?:\n .*)*)/g)].map(
     ([, line, message = '']) => ({
       start: lines.slice(0, Number(line)).findLast((text) => text.startsWith('{ // case ')),

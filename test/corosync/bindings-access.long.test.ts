@@ -113,6 +113,7 @@ test('closed handles leave neither native callbacks nor descriptors behind', asy
   const first = await root.call<Record<string, number>>('openMany', 5)
   const second = await root.call<Record<string, number>>('openMany', 100)
 
+  // `before` and `after` count the native callbacks, which another 100 handles must not increase.
   equal([second['before'], second['after']], [first['after'], first['after']])
   equal(second['descriptors'], first['descriptors'])
   ok((first['after'] ?? 0) > 0)

@@ -14,6 +14,7 @@ const test = clusterTest('libcmap', needsRoot)
 let cluster: CorosyncCluster
 let client: CmapProgram
 
+/** Calls an operation on the client's main connection, which is named 'c'. */
 const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 const find = (key: string): Promise<CmapValue> => call('find', key)
 
@@ -33,6 +34,7 @@ test('cmap_initialize and cmap_fd_get return a handle and its descriptor', async
   await Promise.all(cluster.nodes.map((node) => node.daemon.start()))
   await call('open')
 
+  // Descriptors 0 to 2 are the standard streams.
   ok((await call<number>('property', 'fd')) > 2)
   is(await call('property', 'open'), true)
 })
@@ -49,6 +51,7 @@ test('all bindings reject arguments of the wrong type, and say what they expect'
 
   const { stdout, stderr, code } = await cluster.node(1).exec(process.execPath, sweep)
 
+  // The script must have made at least 100 calls, and printed nothing else.
   match(stdout, /^\d{3,} calls\n$/, stdout + stderr)
   is(code, 0)
 })
@@ -64,6 +67,7 @@ const floatMax = (2 - 2 ** -23) * 2 ** 127
 /** Formats a number as C does with `%f`. */
 const formatFloat = (value: number): string => `${BigInt(value)}.000000`
 
+/** The lengths of strings include the terminating NUL. */
 const samples: readonly [CmapType, unknown, bytes: number, cmapctlOutput: string][] = [
   ['int8', -128, 1, '(i8) = -128'],
   ['int8', 127, 1, '(i8) = 127'],
@@ -113,6 +117,7 @@ test('a value that does not fit its type is rejected before it is sent', async (
   const error = await failureOf(call('set', 'test.uint8', 'uint8', 256))
 
   equal([error.name, error.message.includes('uint8 cannot hold 256')], ['RangeError', true])
+  // The key still has the value of the last uint8 sample.
   is(await call('get', 'test.uint8', 'uint8'), 255)
 })
 
@@ -228,6 +233,7 @@ test('a call to a hung daemon on another thread does not block the event loop, a
   try {
     const response = failureOf(client.call('getOnThread', 'hang', 'iterate.b', 'string'))
 
+    // The handle is in use by the other thread, so a synchronous call is rejected.
     is(await codeOf(client.call('get', 'hang', 'iterate.b', 'string')), 'CS_ERR_TRY_AGAIN')
 
     await client.call('close', 'hang')
@@ -272,6 +278,7 @@ test('a user without access gets CS_ERR_ACCESS until a file in uidgid.d and a re
 })
 
 test('after cmap_finalize, every call fails', async () => {
+  // Closing twice is harmless.
   await client.call('close', 'stats')
   await client.call('close', 'stats')
 

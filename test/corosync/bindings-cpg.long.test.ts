@@ -17,6 +17,9 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('libcpg')
 
+/** A join causes a confchg and a totem event, which the dispatch tests skip. */
+const joinEventCount = 2
+
 let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
@@ -43,7 +46,9 @@ test('cpg_local_get, cpg_fd_get, cpg_max_atomic_msgsize_get and cpg_flow_control
   is(await two.call('open', 'two'), undefined)
   is(await two.call('get', 'two', 'nodeid'), 2)
   equal(await two.call('get', 'two', 'self'), { nodeid: 2, pid: two.pid })
+  // Descriptors 0 to 2 are the standard streams.
   ok((await two.call<number>('get', 'two', 'fd')) > 2)
+  // The largest message that libcpg does not split: 1 MiB minus 1 KiB.
   is(await two.call('get', 'two', 'atomicBytesMax'), 1_047_552)
   is(await two.call('get', 'two', 'flowControlState'), 'DISABLED')
 })
@@ -58,8 +63,9 @@ test('cpg_context_set and cpg_context_get keep all 64 bits', async () => {
 test('cpg_mcast_joined sends messages of one, several and no buffers, and accepts each order guarantee', async () => {
   await joinGroup(two, 'model')
 
-  const texts = ['FIFO', 'AGREED', 'SAFE', 'UNORDERED']
-  for (const text of texts) is(await one.call('mcast', 'model', text, text), true)
+  // Each message has the name of its guarantee as its text. `mcast` returns whether it was accepted.
+  const guarantees = ['FIFO', 'AGREED', 'SAFE', 'UNORDERED']
+  for (const text of guarantees) is(await one.call('mcast', 'model', text, text), true)
   is(await one.call('mcastParts', 'model', ['so', 'me', '', ' parts']), true)
   is(await one.call('mcastParts', 'model', []), true)
   is(await one.call('mcast', 'model', ''), true)
@@ -69,7 +75,7 @@ test('cpg_mcast_joined sends messages of one, several and no buffers, and accept
   const delivered = eventsOf(two, 'deliver', 'model')
   equal(
     delivered.map(({ text }) => text),
-    [...texts, 'some parts', '', '', 'last'],
+    [...guarantees, 'some parts', '', '', 'last'],
   )
   equal(delivered[0]?.from, { nodeid: 1, pid: one.pid })
   equal(delivered[0]?.group, 'model')
@@ -86,15 +92,20 @@ test('cpg_membership_get returns the members of any group, and an empty list if 
 })
 
 test('cpg_iteration_initialize, _next and _finalize list all groups, all members, or those of one group', async () => {
-  const sorted = (list: unknown): string[] =>
+  const formatSorted = (list: unknown): string[] =>
     (list as { group: string; nodeid: number; pid: number }[])
       .map(({ group, nodeid, pid }) => `${group} ${nodeid} ${pid}`)
       .sort()
-  const names = async (): Promise<string[]> => sorted(await two.call('groups', 'two', 'NAME_ONLY'))
+  const names = async (): Promise<string[]> => formatSorted(await two.call('groups', 'two', 'NAME_ONLY'))
 
+  // NAME_ONLY leaves the node id and the pid at 0.
   equal(await names(), ['model 0 0', 'other 0 0', 'plain 0 0'])
-  equal(sorted(await two.call('groupMembers', 'two', 'model')), [`model 1 ${one.pid}`, `model 2 ${two.pid}`])
-  is(sorted(await two.call('groups', 'two', 'ALL')).length, 4)
+  equal(formatSorted(await two.call('groupMembers', 'two', 'model')), [
+    `model 1 ${one.pid}`,
+    `model 2 ${two.pid}`,
+  ])
+  // 'model' has two members, and the other two groups have one each.
+  is(formatSorted(await two.call('groups', 'two', 'ALL')).length, 4)
 
   for (let i = 0; i < 100; i++) await two.call('groups', 'two', 'ALL')
 })
@@ -113,6 +124,7 @@ test('cpg_finalize: closing a handle leaves the group first and frees the descri
   is(await one.call('get', 'plain', 'open'), false)
   is((await failureOf(one.call('descriptorFlags', fd))).code, 'ENOENT')
 
+  // Closing again is harmless, but any other call fails.
   await one.call('close', 'plain')
   const error = await failureOf(one.call('members', 'plain', 'plain'))
   is(error.code, 'CLOSED')
@@ -136,15 +148,15 @@ test('CS_DISPATCH_ONE waits for one event', async () => {
   for (const text of ['a', 'b', 'c', 'd']) await one.call('mcast', 'step', text)
   await one.call('dispatch', 'step', 'ONE')
 
-  equal(transcript(one, 'step', 2), ['a'])
+  equal(transcript(one, 'step', joinEventCount), ['a'])
 })
 
 test('CS_DISPATCH_ALL handles all pending events, and then returns', async () => {
-  while (transcript(one, 'step', 2).length < 4) await one.call('dispatch', 'step', 'ALL')
-  equal(transcript(one, 'step', 2), ['a', 'b', 'c', 'd'])
+  while (transcript(one, 'step', joinEventCount).length < 4) await one.call('dispatch', 'step', 'ALL')
+  equal(transcript(one, 'step', joinEventCount), ['a', 'b', 'c', 'd'])
 
   await one.call('dispatch', 'step', 'ALL')
-  equal(transcript(one, 'step', 2), ['a', 'b', 'c', 'd'])
+  equal(transcript(one, 'step', joinEventCount), ['a', 'b', 'c', 'd'])
 })
 
 test('CS_DISPATCH_BLOCKING returns when a handler closes the connection, and skips the events after that', async () => {
@@ -154,7 +166,7 @@ test('CS_DISPATCH_BLOCKING returns when a handler closes the connection, and ski
 
   const outcome = await one.call('dispatch', 'block', 'BLOCKING').catch((error: Error) => error.message)
 
-  equal(transcript(one, 'block', 2), ['more', 'enough'])
+  equal(transcript(one, 'block', joinEventCount), ['more', 'enough'])
   is(outcome, true)
   is(await one.call('get', 'block', 'open'), false)
 })
@@ -164,9 +176,9 @@ test('a dispatch from within a handler is rejected, because it would repeat the 
   await one.call('dispatchOn', 'nested', 'once')
   await one.call('mcast', 'nested', 'once')
 
-  while (transcript(one, 'nested', 2).length < 2) await one.call('dispatch', 'nested', 'ALL')
+  while (transcript(one, 'nested', joinEventCount).length < 2) await one.call('dispatch', 'nested', 'ALL')
 
-  equal(transcript(one, 'nested', 2), ['once', 'CS_ERR_BAD_OPERATION'])
+  equal(transcript(one, 'nested', joinEventCount), ['once', 'CS_ERR_BAD_OPERATION'])
 })
 
 test('an error thrown by Cpg reaches the test with its name and message', async () => {

@@ -44,6 +44,7 @@ test('the first of two nodes is not quorate if the cluster waits for all', async
 
 test('quorum_model_initialize reports that a provider is configured', async () => {
   is(await client.call('getQuorum', 'q', 'type'), 'set')
+  // Descriptors 0 to 2 are the standard streams.
   ok((await client.call<number>('getQuorum', 'q', 'fd')) > 2)
 })
 
@@ -61,6 +62,7 @@ test('votequorum_getinfo reports one vote of two while the node waits for the ot
     [alone.nodeid, alone.state, alone.votes, alone.expectedVotes, alone.highestExpected, alone.totalVotes],
     [1, 'MEMBER', 1, 2, 2, 1],
   )
+  // With `two_node`, one vote is a quorum. Only `wait_for_all` holds this node back.
   is(alone.quorum, 1)
   equal(enabledFlags(alone), ['twoNode', 'waitForAll'])
   equal([alone.qdeviceName, alone.qdeviceVotes], ['', 0])
@@ -72,6 +74,7 @@ test('a handle reports nothing before quorum_trackstart', async () => {
 
 test('quorum_trackstart immediately reports the current state and its ring', async () => {
   await client.call('track', 'q')
+  // A `quorum` line lists the members, and then whether they are quorate.
   await waitForLines(client, 'q', ['quorum 1 no', 'nodelist'])
 
   equal(eventsOf(client, 'quorum', 'q')[0]?.ring.nodeid, 1)
@@ -106,7 +109,7 @@ test('quorum_trackstop succeeds on a tracking connection', async () => {
 
 test('if the daemon of node 2 is killed, node 1 stays quorate and reports node 2 as dead', async () => {
   const from = transcript(client, 'q').length
-  const silent = transcript(client, 'silent')
+  const silentLinesBefore = transcript(client, 'silent')
 
   await cluster.node(2).daemon.kill('SIGKILL')
   await waitForLines(client, 'q', ['quorum 1 yes'], from)
@@ -114,7 +117,7 @@ test('if the daemon of node 2 is killed, node 1 stays quorate and reports node 2
   equal(eventsOf(client, 'nodelist', 'q').at(-1)?.left, [2])
   is((await info(2)).state, 'DEAD')
   is((await info()).totalVotes, 1)
-  equal(transcript(client, 'silent'), silent)
+  equal(transcript(client, 'silent'), silentLinesBefore)
 })
 
 test('quorum_dispatch can be called manually, for one event or for all', async () => {

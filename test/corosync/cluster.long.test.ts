@@ -66,6 +66,7 @@ test('exec passes input and returns output and exit code', async () => {
   const { stdout, stderr, code } = await node.exec('sh', ['-c', 'cat; echo oh >&2; exit 3'], { input: 'in' })
 
   assert.equal([stdout, stderr, code], ['in', 'oh\n', 3])
+  // 127 is the exit code for "command not found".
   assert.is((await node.exec('no-such-program')).code, 127)
 })
 
@@ -139,11 +140,11 @@ test('delay and loss apply as requested, in the requested direction only', async
   assert.is(delayed.lostRatio, 0)
 
   await cluster().impair({ delayMs: 20, lossRatio: 0.2 })
-  const both = await measure()
-  assert.ok(both.minMs >= 39, `20 ms each way: ${both.minMs} ms`)
+  const delayedAndLossy = await measure()
+  assert.ok(delayedAndLossy.minMs >= 39, `20 ms each way: ${delayedAndLossy.minMs} ms`)
   // Each direction loses 20 %, so 36 % of the round trips fail. With 400 packets, 0.1 is four standard
   // deviations.
-  assert.ok(Math.abs(both.lostRatio - 0.36) < 0.1, `lost: ${both.lostRatio}`)
+  assert.ok(Math.abs(delayedAndLossy.lostRatio - 0.36) < 0.1, `lost: ${delayedAndLossy.lostRatio}`)
 })
 
 test('a block also stops packets that an impairment delays', async () => {
@@ -305,6 +306,7 @@ test('close kills everything, including leftover background processes, and is id
   await cluster().node(1).exec('sh', ['-c', 'sleep 1000 >/dev/null 2>&1 &'])
 
   const networks = networksBelow(process.pid)
+  // Three nodes and the switch.
   assert.is(networks.size, 4)
 
   await Promise.all([cluster().close(), cluster().close()])

@@ -23,6 +23,7 @@ let client: ConfigMapProgram
 /** Another process, which makes the changes that `client` reports. */
 let writer: CmapProgram
 
+/** Calls an operation on the client's main map, which is named 'c'. */
 const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 const put = (...args: unknown[]): Promise<unknown> => writer.call('set', 'c', ...args)
 const countEvents = (type: 'up' | 'down'): number =>
@@ -47,6 +48,7 @@ test('10,000 changes by another process reach both the callback and the iterator
     await client.waitFor('10,000 sets of changes', () => setsOf(client, tracking).length >= 10_000)
 
     const sets = setsOf(client, tracking)
+    // `count` writes 1, 2, 3 and so on, so set i must contain only the change from i to i + 1.
     const firstMismatch = sets.findIndex(
       ({ cause, differences: [first, ...more] }, i) =>
         cause !== 'set' ||
@@ -107,6 +109,7 @@ async function changeKeys(): Promise<void> {
   await writer.call('delete', 'c', 'side.number')
 }
 
+// `changeKeys` makes eight calls, but one repeats a value. Four of them concern 'side.number'.
 for (const [flag, name, keys, count] of [
   ['-T', 'side.', { prefix: 'side.' }, 7],
   ['-t', 'side.number', { key: 'side.number' }, 4],
@@ -223,6 +226,7 @@ test('changes that happened while the daemon was down are reported as one set', 
   equal(await waitForSets(client, 'iterated', 1), [
     ['reconnect', 'service.k40: string v40 → string other', 'service.k41: string v41 → -'],
   ])
+  // The token timeout did not change, so its tracking still has only the set from the earlier reload.
   is((await waitForSets(client, 'token', 1)).length, 1)
 })
 
@@ -256,6 +260,7 @@ test('the old value of each change is the new value of the previous change, even
   for (let restarts = 1; restarts <= 5; restarts++) {
     const before = setsOf(client, 'chain').length
 
+    // The client kills the daemon after 50 more changes, while the writer is still counting.
     await client.call('killAfter', 'chain', 50, daemon.pid)
     const counting = codeOf(writer.call('count', 'c', 'chain.key', 100_000))
     await waitUntil(() => !daemon.running)
@@ -280,6 +285,7 @@ test('the old value of each change is the new value of the previous change, even
   )
   is(firstMismatch, -1)
   is(setsOf(client, 'chain').filter(({ cause }) => cause === 'reconnect').length, 5)
+  // The daemon was killed five times here, and once in an earlier test.
   is(countEvents('down'), 6)
 })
 
@@ -291,6 +297,7 @@ test('a map can be closed while its daemon is down, and stays closed when the da
   await cluster.node(1).daemon.start()
   await sleep(1500)
 
+  // The seventh `down` has no matching `up`.
   is(countEvents('up'), 6)
   is(await codeOf(call('find', 'totem.version')), 'CLOSED')
 })
@@ -299,6 +306,7 @@ test('a map that is closed while it reconnects calls no more handlers', async ()
   const keys = ['closing.one', 'closing.two']
   await client.call('open', 'closing')
   for (const key of keys) await client.call('set', 'closing', key, 'uint8', 1)
+  // Both keys vanish with the daemon. The first handler to report this closes the map.
   await client.call('closeAtChange', 'closing', keys)
 
   await cluster.node(1).daemon.kill('SIGKILL')

@@ -29,6 +29,7 @@ let client: CmapProgram
 /** Runs the configuration map contract against `Cmap`. */
 let contract: ConfigMapProgram
 
+/** Calls an operation on the client's main connection, which is named 'c'. */
 const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 
 test('cmap_track_add reports the old and new value of each change, but nothing if the value stays the same', async () => {
@@ -45,6 +46,7 @@ test('cmap_track_add reports the old and new value of each change, but nothing i
   await call('set', 'life.key.below', 'uint8', 1)
   await call('delete', 'life.key')
 
+  // The number in parentheses is the value's length in bytes, and a dash means no value.
   equal(await waitForChanges(client, 'life', 5), [
     'ADD life.key: - → uint8 1 (1)',
     'MODIFY life.key: uint8 1 (1) → uint8 2 (1)',
@@ -92,6 +94,7 @@ test('a key that is tracked twice is reported twice, until one tracking is stopp
 })
 
 test('a handler can stop its own tracking, and only the other trackings receive the pending changes', async () => {
+  // The last argument says how the handler reacts to its first change.
   await call('track', 'ends', 'own.key', allEvents, 'delete')
   await call('track', 'stays', 'own.key', allEvents)
   await call('count', 'own.key', 3)
@@ -146,6 +149,7 @@ test('the longest values are reported whole, and each event has its own copy', a
   equal(
     changesOf(client, 'long').map(({ oldValue, value }) => [summarize(oldValue), summarize(value)]),
     [
+      // The new key has no old value, which leaves only a length of 0.
       [[0], [1, 16_384]],
       [
         [1, 16_384],
@@ -201,6 +205,7 @@ test('a manual dispatch skips the changes of a stopped tracking', async () => {
   await call('count', 'hand.key', 1)
   await client.call('untrack', 'hand')
 
+  // The first dispatch consumes the pending change, but the transcript keeps its three earlier lines.
   is(await client.call('dispatch', 'manual', 'ONE_NONBLOCKING'), true)
   is(await client.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
   is(transcript(client, 'hand').length, 3)
@@ -238,8 +243,8 @@ test('a reload reports each key separately, between two changes of config.reload
 
 test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', async () => {
   const key = 'quorum.cancel_wait_for_all'
-  const map = await startConfigMap(cluster.node(1))
-  await map.call('open', 'm')
+  const mapClient = await startConfigMap(cluster.node(1))
+  await mapClient.call('open', 'm')
 
   const accepted: string[] = []
   for (let length = 0; length <= key.length; length++) {
@@ -248,25 +253,28 @@ test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', a
       () => accepted.push(`CmapConnection: ${prefix}`),
       (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
     )
-    await map.call('track', 'm', 'covers', { prefix }).then(
+    await mapClient.call('track', 'm', 'covers', { prefix }).then(
       () => accepted.push(`Cmap: ${prefix}`),
       (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
     )
   }
 
-  await map.call('track', 'm', 'exact', { key })
+  await mapClient.call('track', 'm', 'exact', { key })
 
   // The daemon reads freed memory, which does not always crash it.
   for (let round = 0; round < 20; round++) await call('set', key, 'uint8', 1)
 
   is(await call('get', key, 'uint8'), 0)
+  // Only this prefix is accepted, because `Cmap` splits it into keys that are safe to track.
   equal(accepted, ['Cmap: quorum.'])
 
   await call('set', 'quorum.device.note', 'string', 'hello')
-  await map.waitFor('the key', () => setsOf(map, 'covers').some((set) => /hello/.test(`${linesOf(set)}`)))
+  await mapClient.waitFor('the key', () =>
+    setsOf(mapClient, 'covers').some((set) => /hello/.test(`${linesOf(set)}`)),
+  )
 
   for (const name of [key, 'quorum.device.note']) await call('delete', name)
-  await map.kill()
+  await mapClient.kill()
 })
 
 test('in the stats map, PREFIX needs ADD and DELETE, and then reports clients that connect and disconnect', async () => {

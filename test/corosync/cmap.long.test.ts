@@ -15,6 +15,7 @@ const test = clusterTest('Cmap')
 let cluster: CorosyncCluster
 let client: ConfigMapProgram
 
+/** Calls an operation on the client's main map, which is named 'c'. */
 const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 
 interface ResourceUse {
@@ -29,8 +30,10 @@ test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing beh
 
   const before = await client.call<ResourceUse>('held')
   for (let i = 0; i < 20; i++) is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
+  // A leak would cost at least one descriptor per attempt.
   ok((await client.call<ResourceUse>('held')).descriptors < before.descriptors + 20)
 
+  // A map that failed to open must not connect later.
   await cluster.node(1).daemon.start()
   await sleep(300)
   equal(client.events, [])
@@ -109,6 +112,7 @@ test('calls wait for a hung daemon without blocking the event loop', async () =>
   ]
 
   const outcome = Promise.race([...waiting, sleep(500).then(() => 'waits')])
+  // The client can only respond while its event loop runs.
   await client.call('ready')
   is(await outcome, 'waits')
 
@@ -175,6 +179,7 @@ test('the daemon forgets a tracking that was stopped', async () => {
   await call('set', 'cycle.key', 'uint8', 1)
   await waitForSets(client, 'only', 1)
 
+  // A tracking that the daemon still knew would add another event.
   is(await countSentEvents(), before + 1)
 
   await client.call('stop', 'only')
@@ -183,6 +188,7 @@ test('the daemon forgets a tracking that was stopped', async () => {
 test('1,000 trackings, 1,000 iterations and 50 maps leave nothing behind', async () => {
   const daemonBytes = async (): Promise<number> => {
     const { stdout } = await cluster.node(1).exec('cat', [`/proc/${cluster.node(1).daemon.pid}/statm`])
+    // The second field of statm is the resident size, in pages of 4 KiB.
     return Number(stdout.split(' ')[1]) * 4096
   }
   const cycle = async (times: number): Promise<void> => {

@@ -29,10 +29,10 @@ async function shell(nodeid: number, script: string): Promise<string> {
 const listeningAddresses = async (nodeid: number): Promise<string[]> =>
   (await shell(nodeid, "ss -Hltn | awk '{ print $4 }' | sort")).split('\n').filter(Boolean)
 
-async function join(nodeid: number, port = 0, direct = true): Promise<Remote<Event>> {
+async function join(nodeid: number, port = 0, hasDirectListener = true): Promise<Remote<Event>> {
   const remote = await Remote.start<Event>(cluster.node(nodeid), 'transport')
   started.push(remote)
-  await remote.call('join', 'direct', { directPort: port }, direct)
+  await remote.call('join', 'direct', { directPort: port }, hasDirectListener)
   return remote
 }
 
@@ -125,6 +125,7 @@ test('a member without a listener opens no port, and does not see announcements'
   await a.call('send', [Buffer.from('after the announcements')])
   await plain.waitFor('the message', () => ofType(plain, 'message').length > 0)
 
+  // It received only that message, printed no warning, and listens on no address.
   assert.equal([ofType(plain, 'message').length, plain.stderr, await listeningAddresses(3)], [1, '', []])
 })
 
@@ -141,7 +142,7 @@ test('a member whose port is in use warns, joins, and dials the others', async (
 
 test('a connection survives a ring change, and works while the ring is stalled', async () => {
   const [a, b] = await joinPair()
-  const ports = await shell(2, "ss -Htn state established | awk '{ print $4 }'")
+  const portsBefore = await shell(2, "ss -Htn state established | awk '{ print $4 }'")
 
   await cluster.node(3).daemon.stop()
   await a.waitFor('a ring of two', () => ofType(a, 'view').at(-1)?.nodeids.length === 2)
@@ -150,7 +151,7 @@ test('a connection survives a ring change, and works while the ring is stalled',
   await deliver(a, b)
   await deliver(b, a)
 
-  assert.is(await shell(2, "ss -Htn state established | awk '{ print $4 }'"), ports)
+  assert.is(await shell(2, "ss -Htn state established | awk '{ print $4 }'"), portsBefore)
 
   for (const id of [1, 2]) await cluster.node(id).daemon.kill('SIGCONT')
   await cluster.node(3).daemon.start()
@@ -233,6 +234,8 @@ test('members connect again after a partition', async () => {
 
 test('unknown peers that send garbage, nothing or a slow handshake get no data, and are disconnected', async () => {
   const [a, b] = await joinPair(directPort)
+  // The hex bytes start a TLS ClientHello of 16 KiB, whose body then trickles in. The script exits once all
+  // three connections are closed.
   const script = `
     const open = () => net.connect(${directPort}, '10.0.0.2').on('error', () => {}).on('data', (data) => {
       if (data[0] !== 21) process.exitCode = 1 // anything but a TLS alert

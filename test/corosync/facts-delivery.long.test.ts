@@ -43,6 +43,7 @@ test('a client starts on each of three nodes', async () => {
 
 test('all members deliver the messages of all senders in the same order', async () => {
   await joinAll('order')
+  // Each node sends 1,000 messages. The last argument is their length in bytes.
   await Promise.all(allNodes.map((nodeid) => client(nodeid).call('flood', 'order', 1000, 10 + nodeid)))
   for (const nodeid of allNodes) {
     await client(nodeid).waitFor('all messages', () => deliveredMessages(nodeid, 'order').length === 3000)
@@ -77,6 +78,7 @@ test('a message that was accepted in one view can be ordered in a later one', as
 
   const one = deliveredMessages(1, 'later')
   const two = deliveredMessages(2, 'later')
+  // Either node may be ahead, so compare only their common prefix.
   equal(one.slice(0, two.length), two.slice(0, one.length))
 })
 
@@ -111,8 +113,8 @@ function hasMerged(nodeid: number): boolean {
 const messagesWhilePaused = 60
 
 /** Sets how long node 3's daemon waits for the token before it leaves its ring. */
-async function setTokenMs(tokenMs: number): Promise<void> {
-  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${tokenMs}`])
+async function setTokenMs(timeoutMs: number): Promise<void> {
+  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${timeoutMs}`])
 }
 
 /**

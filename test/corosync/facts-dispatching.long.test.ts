@@ -140,10 +140,12 @@ test('a process that does not dispatch makes the queue of its daemon grow, but d
   await joinGroup(lazy, 'lazy', { autoDispatch: false })
   await joinGroup(one, 'lazy')
 
+  // Send 300 messages of 100 kB.
   await one.call('flood', 'lazy', 300, 100_000)
   await one.waitFor('its own messages', () => deliveredMessages(one, 'lazy').length === 300)
 
   const { stdout } = await cluster.node(2).exec('corosync-cmapctl', ['-m', 'stats'])
+  // Extracts each client's pid and queue length from the daemon's statistics.
   const queued = [...stdout.matchAll(/^stats\.ipcs\.service2\.(\d+)\.\S+\.queued \(u32\) = (\d+)$/gm)]
   const lazyQueueSizes = queued
     .filter(([, pid]) => Number(pid) === lazy.pid)
@@ -179,6 +181,7 @@ test('a multicast to a paused daemon is still accepted', async () => {
 
 test('mcast returns false if a paused daemon has no room for a request, where libqb would loop forever', async () => {
   await whilePaused(async () => {
+    // Tries 2,000 messages of 10 bytes, without retrying.
     const response = two.call<number>('mcastAtOnce', 'hang', 2000, 10)
     const accepted = await Promise.race([response, sleep(hangLimitMs, undefined, { ref: false })])
 

@@ -54,6 +54,7 @@ test('after a gap, an isolated node delivers only its own messages, and its resp
   equal(transcript(three, group), [], 'a node skips nothing while its ring lasts')
 
   await cluster.partition([[1, 2], [3]])
+  // Skip the first line, which is the long message.
   const majority = await waitForLines(one, group, ['totem 1 2'], 1)
   const minority = await waitForLines(three, group, ['totem 3', 'response'])
 
@@ -134,6 +135,7 @@ test('after a merge, a member can miss the first messages of a sender, but no la
 
     const complete = listCurrentMessages(two)
     const received = listCurrentMessages(three)
+    // Node 3 must have received a suffix of node 2's messages. A shorter suffix shows the fact.
     equal(received, complete.slice(-received.length))
     if (received.length < complete.length) return
 

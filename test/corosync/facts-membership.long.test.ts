@@ -71,6 +71,8 @@ test('a process that joins is reported with JOIN, and only that process also get
   for (const nodeid of allNodes) await joinGroup(client(nodeid), 'g')
   await Promise.all(allNodes.map((nodeid) => waitForLines(client(nodeid), 'g', ['confchg 1 2 3 +3 JOIN'])))
 
+  // A `confchg` line lists each member's node, and then the joins (+) and departures (-) with their reasons.
+  // A `totem` line lists the nodes of the ring.
   equal(transcript(client(1), 'g'), [
     'confchg 1 +1 JOIN',
     'totem 1 2 3',
@@ -92,6 +94,7 @@ test('a process that leaves is reported with LEAVE', async () => {
 
   await client(2).call('leave', 'leave')
 
+  // Skip the two events of node 1's own join.
   equal(await waitForLines(client(1), 'leave', ['confchg 1 -2 LEAVE'], 2), [
     'confchg 1 2 +2 JOIN',
     'confchg 1 -2 LEAVE',
@@ -161,8 +164,10 @@ test('CPG and quorum events arrive on two descriptors in any order, and can be m
 
     for (const type of ['quorum', 'nodelist'] as const) {
       for (const { ring, members } of eventsOf(client(nodeid), type, 'g')) {
-        const match = rings.find((other) => other.ring.seq === ring.seq && other.ring.nodeid === ring.nodeid)
-        equal(match?.nodes, [...members].sort().join(), `${type} of ring ${ring.nodeid}.${ring.seq}`)
+        const sameRing = rings.find(
+          (other) => other.ring.seq === ring.seq && other.ring.nodeid === ring.nodeid,
+        )
+        equal(sameRing?.nodes, [...members].sort().join(), `${type} of ring ${ring.nodeid}.${ring.seq}`)
       }
     }
   }
@@ -179,6 +184,7 @@ test("a nodelist notification lists the nodes that joined and left, and precedes
   const nodeChanges = eventsOf(client(1), 'nodelist', 'g')
     .filter(({ joined, left }) => joined.length + left.length > 0)
     .map(({ joined, left }) => [[...joined], [...left]])
+  // Node 3 left, and then joined again.
   equal(nodeChanges.slice(-2), [
     [[], [3]],
     [[3], []],

@@ -31,6 +31,7 @@ test('a client starts on each of two nodes', async () => {
 test('group names have 1 to 127 bytes without NUL, and the longest ones work like any other', async () => {
   await one.call('open', 'names')
 
+  // 'ü' takes two bytes in UTF-8.
   for (const group of ['', 'x'.repeat(128), 'ü'.repeat(64), 'a\0b']) {
     is((await failureOf(one.call('join', 'names', group))).name, 'QuorateError')
   }
@@ -96,7 +97,8 @@ test('calls on a handle are rejected while its join is in flight, because it all
 
 test('a child process does not inherit the connection', async () => {
   const fd = await one.call<number>('get', 'threads', 'fd')
-  ok(((await one.call<number>('descriptorFlags', fd)) & 0o2000000) !== 0, 'close on exec')
+  const closeOnExecFlag = 0o2000000
+  ok(((await one.call<number>('descriptorFlags', fd)) & closeOnExecFlag) !== 0, 'close on exec')
 
   const { own, inherited } = await one.call<{ own: string[]; inherited: string[] }>('sockets')
   ok(own.length > 0)
@@ -112,6 +114,7 @@ test('a multicast without a membership is rejected, although corosync would drop
   const during = await failureOf(one.call('callDuringJoin', 'outside', 'outside', 'mcast'))
   match(during.message, 'Join a group first')
 
+  // The handle 'burnt' left its group in an earlier test.
   const after = await failureOf(one.call('mcast', 'burnt', 'lost'))
   is(after.code, 'CS_ERR_NOT_EXIST')
   match(after.message, 'has left its group')
@@ -147,6 +150,7 @@ test("a message can have at most 63 buffers, because more would overflow libcpg'
 
 test('flow control rejects multicasts, but `flowControlState` still reports DISABLED', async () => {
   await joinGroup(one, 'flow')
+  // Tries 3,000 messages of 100 kB, without retrying.
   const accepted = await one.call<number>('mcastAtOnce', 'flow', 3000, 100_000)
 
   ok(accepted > 0 && accepted < 3000, `${accepted} were accepted`)

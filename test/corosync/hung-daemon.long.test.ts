@@ -21,17 +21,20 @@ test('a daemon that hangs during a join does not block the event loop', async ()
   cluster = await CorosyncCluster.start({ nodes: 1 })
   client = await Remote.start(cluster.node(1), 'hung-daemon')
 
+  // The client pauses the daemon after each new connection. It returns its node id and the configured nodes.
   equal(await withTimeout(client.call('join', cluster.node(1).daemon.pid)), [1, [1]])
 })
 
 test('openReplica can be aborted while the daemon hangs', async () => {
   await cluster.node(1).daemon.kill('SIGSTOP')
+  // The client aborts the call after 500 ms.
   is(await withTimeout(client.call('open', 500)), 'Aborted')
 })
 
 test('a process can exit while its daemon hangs', async () => {
   const exit = once(client.child, 'exit')
 
+  // The process exits without responding, which rejects the call.
   client.call('exit').catch(() => {})
 
   equal(await withTimeout(exit), [0, null])

@@ -78,6 +78,7 @@ test('neither importing the packages nor reading an in-memory map loads a native
   const { loadedBefore, loadedAfter, tokenMs } = run()
   is(tokenMs, 1500)
   equal(loadedBefore, [])
+  // Connecting does load native code, which shows that the script can detect it.
   match(loadedAfter.join(), 'koffi')
 })
 
@@ -99,6 +100,7 @@ hidingTest('if a client library is missing, connecting fails and names the packa
 
   is(tokenMs, 1500)
 
+  // One package for each connection attempt in `script`, in order.
   const debianPackages = ['libcpg4', 'libquorum5', 'libvotequorum8', 'libcmap4', 'libcmap4', 'libcmap4']
   equal(
     errors.map((error) => error?.code),

@@ -117,6 +117,7 @@ test('changes by corosync-cmapctl apply to one node only', async () => {
     ['set', `${key('ratio')}: 0.25 → -`],
   ])
   equal(await second.call('problems', 'service'), [])
+  // The deleted key falls back to its default, and node 1 has still seen only the two reloads.
   is(lastValue<Service>(second, 'service')?.ratio, 1)
   is(changesOf(first, 'service').length, 2)
 })
@@ -157,6 +158,7 @@ test('on each node, totem, nodeList and quorum contain the settings of corosync.
     equal(await client.call('follow', 'nodeList'), { nodes, local: nodes[position] })
 
     const { tokenMs, consensusMs, links } = await client.call<Totem>('follow', 'totem')
+    // Corosync derives the consensus and ping timeouts from the token timeout.
     equal([tokenMs, consensusMs, links], [500, 600, [{ link: 0, pingIntervalMs: 125, pingTimeoutMs: 250 }]])
 
     const configured = await client.call<ConfiguredTotem>('follow', 'configuredTotem')

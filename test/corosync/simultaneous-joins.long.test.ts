@@ -30,6 +30,7 @@ test('every channel receives exactly one view', async () => {
     remotes.map((remote, i) => remote.call<string[]>('joinAll', `process${i}`, channelsPerProcess)),
   )
 
+  // Each string lists one channel's events: here, a single view whose cause is 'membership'.
   const expected = Array.from({ length: channelsPerProcess }, () => 'view membership')
   for (const events of eventsByProcess) equal(events, expected)
 })

@@ -29,6 +29,9 @@ type Summary = { readonly delivered: number; readonly chain: string }
 
 const test = clusterTest('transport on corosync')
 
+/** A value for `reportedBytesMin` with which a client reports every message as a `LargeMessage`. */
+const reportAll = 1
+
 let cluster: CorosyncCluster
 
 const views = (events: readonly LoadEvent[]): View[] => events.filter((event) => event.type === 'view')
@@ -126,6 +129,7 @@ for (const [size, count] of [
     const [first, ...others] = await waitForSummaries(remotes, 3 * count)
 
     assert.is(first?.delivered, 3 * count)
+    // A summary includes a hash over all delivered messages, in order.
     for (const other of others) assert.equal(other, first)
 
     await leaveAll(remotes)
@@ -133,7 +137,8 @@ for (const [size, count] of [
 }
 
 test('a message of 5 MB arrives whole', async () => {
-  const remotes = await joinAll('five-megabytes', [1, 2, 3], 1)
+  const remotes = await joinAll('five-megabytes', [1, 2, 3], reportAll)
+  // The arguments of 'stream' are the stream's id, the number of messages, and their size.
   await remotes[0]?.call('stream', 9, 1, 5_000_000)
 
   for (const remote of remotes) {
@@ -171,7 +176,10 @@ function deliveredWhile(remote: Remote<LoadEvent>, self: Member): number[] {
 const joinerCount = 4
 
 test('members that join during a stream receive all messages since their first view, and no damaged ones', async () => {
-  const [sender, witness] = (await joinAll('joiners', [1, 2], 1)) as [Remote<LoadEvent>, Remote<LoadEvent>]
+  const [sender, witness] = (await joinAll('joiners', [1, 2], reportAll)) as [
+    Remote<LoadEvent>,
+    Remote<LoadEvent>,
+  ]
 
   for (let stream = 0; stream < joinerCount; stream++) {
     const joiner = await Remote.start<LoadEvent>(cluster.node(3), 'message-streams')
@@ -180,7 +188,7 @@ test('members that join during a stream receive all messages since their first v
     // up before the next joiner starts.
     const streamed = streamUntilStopped(sender, stream, 3_000_000)
     await witness.waitFor('the stream', (events) => streamMessages(events, stream).length > 0)
-    const self = await joiner.call<Member>('join', 'joiners', 1)
+    const self = await joiner.call<Member>('join', 'joiners', reportAll)
     await joiner.waitFor('three messages', (events) => largeMessages(events).length >= 3)
 
     await joiner.call('close')
@@ -206,7 +214,7 @@ test('members that join during a stream receive all messages since their first v
 })
 
 test('if a sender is killed while it sends a large message, the other members deliver no part of it', async () => {
-  const remotes = await joinAll('killed-sender', [1, 2, 3], 1)
+  const remotes = await joinAll('killed-sender', [1, 2, 3], reportAll)
   const [sender, ...others] = remotes as [Remote<LoadEvent>, Remote<LoadEvent>, Remote<LoadEvent>]
 
   sender.call('stream', 1, 1000, 5_000_000).catch(() => {})
@@ -227,7 +235,10 @@ test('if a sender is killed while it sends a large message, the other members de
 })
 
 test('the remaining members deliver large messages once and in order while the membership changes', async () => {
-  const [sender, witness] = (await joinAll('changes', [1, 2], 1)) as [Remote<LoadEvent>, Remote<LoadEvent>]
+  const [sender, witness] = (await joinAll('changes', [1, 2], reportAll)) as [
+    Remote<LoadEvent>,
+    Remote<LoadEvent>,
+  ]
   const streamed = streamUntilStopped(sender, 1, 4_000_000)
 
   await cluster.partition([[1, 2], [3]])
@@ -276,7 +287,7 @@ test('a daemon that was paused until it was expelled returns to the view of all 
 })
 
 test('transferring the memory of one message does not change others that arrived with it', async () => {
-  const [member] = (await joinAll('transfer', [1], 1)) as [Remote<LoadEvent>]
+  const [member] = (await joinAll('transfer', [1], reportAll)) as [Remote<LoadEvent>]
 
   await member.call('transferAll')
   await member.call('stream', 1, 8, 1500)

@@ -46,6 +46,7 @@ test('store changes pass through the proxy immediately, and ETags still work', a
     is(change.value?.data.value, 'x')
 
     const tag = (await fetch(`${nginx.url}/keys/a`)).headers.get('etag') ?? ''
+    // nginx weakens the ETag of a response that it compresses.
     match(tag, /^W/)
     is((await put('y', { 'if-match': tag })).status, 200)
 
@@ -73,6 +74,7 @@ for (const [title, directives] of Object.entries({
     await Promise.all(['a', 'b'].map((key) => client.put(key, 'x')))
     is((await watch.next()).value.value, 'x')
     is((await client.get('b'))?.value, 'x')
+    // Calls use the WebSocket if the proxy passes upgrades on, and HTTP requests otherwise.
     is(requests === 0, directives === upgradeDirectives)
 
     await client.put('large', 'x'.repeat(500_000))

@@ -150,9 +150,11 @@ test('WATCHDOG is sent twice per interval while the event loop runs, and extends
     return beats.length >= 4
   })
   const tookMs = performance.now() - startMs
+  // Four beats, 100 ms apart, take 300 ms.
   ok(tookMs >= 290, `${beats.length} beats in ${tookMs} ms`)
   equal(beats[0], ['WATCHDOG=1', 'EXTEND_TIMEOUT_USEC=200000'])
 
+  // Discard the pending messages, and block the event loop.
   context.socket.received()
   const endMs = performance.now() + 500
   while (performance.now() < endMs);
@@ -196,6 +198,7 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
   lines.push(...(await waitForNotification(context, /^WATCHDOG_USEC=10000000$/)))
 
   const before = lines.slice(0, lines.indexOf('migrate'))
+  // The watchdog interval rises from 10 seconds to 10 minutes.
   equal(before.slice(-2), ['STATUS=migrating the state', 'WATCHDOG_USEC=600000000'])
 })
 
@@ -222,6 +225,7 @@ test('a replica that stopped after a fatal error sends no WATCHDOG', async (cont
   match(lines.find((line) => line.startsWith('STATUS=ended')) ?? '', /Too deep, in a bug/)
 
   await sleep(100)
+  // Discard the beats that were sent before the replica stopped.
   context.socket.received()
   await sleep(100)
   equal(context.socket.received(), [])

@@ -121,6 +121,7 @@ test('if the native code cannot be loaded, the error says what to do', async () 
 })
 
 test('the bundle loads no package that is planted in a nearby node_modules', async () => {
+  // Finds the modules that the bundle still requires at run time.
   const calls = /(?:require\d*|import\.meta\.url\)|__importMeta\.url\))\("([^"]+)"\)/g
   const required = [...readFileSync(bundlePath, 'utf8').matchAll(calls)].map(([, name = '']) => name)
 

@@ -219,6 +219,7 @@ test('the survivor continues after the fencing, and not before', async () => {
   match(await a.request('GET', '/healthz'), 'quorate fenced')
 
   await b.switchOff()
+  // This file lets the waiting fence agent report success.
   writeFileSync(file('off'), '')
   firstAlert = await receiveAlert()
   rmSync(file('off'))

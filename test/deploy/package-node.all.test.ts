@@ -16,6 +16,7 @@ test("every Map, Set and Array method works on drafts in the package's Node.js",
   const sweep = 'packages/core/src/machine/run/drafts.test.ts'
   const output = await run(node, ['--import', 'tsx', '--conditions=@quorate/source', sweep])
 
+  // At least ten tests ran, and all of them passed.
   match(output, /Total: +([1-9]\d+)\s+Passed: +\1\s+Skipped: +0/)
 })
 

@@ -63,7 +63,7 @@ test.after(async ({ replica, server, folder }) => {
 })
 
 /** Runs the job. Returns why it failed, or `succeeded`. */
-async function request({ replica }: Context): Promise<string> {
+async function runRequestJob({ replica }: Context): Promise<string> {
   await replica.submit.run({ name: 'a', by: 'ann' })
   await waitUntil(() => replica.state.openRuns === 0)
   const [, run] = [...replica.state.runs].at(-1) ?? []
@@ -71,20 +71,20 @@ async function request({ replica }: Context): Promise<string> {
 }
 
 test('a request fails if the host does not trust the server', async (context) => {
-  match(await request(context), /self.signed certificate/)
+  match(await runRequestJob(context), /self.signed certificate/)
 })
 
 test('a request trusts the certificates in SSL_CERT_FILE, and picks up changes to that file', async (context) => {
   const file = join(context.folder, 'bundle')
 
   process.env['SSL_CERT_FILE'] = file
-  match(await request(context), `SSL_CERT_FILE must name a file of certificates (got '${file}'`)
+  match(await runRequestJob(context), `SSL_CERT_FILE must name a file of certificates (got '${file}'`)
 
   copyFileSync(context.own, file)
-  is(await request(context), 'succeeded')
+  is(await runRequestJob(context), 'succeeded')
 
   copyFileSync(context.other, file)
-  match(await request(context), /self.signed certificate/)
+  match(await runRequestJob(context), /self.signed certificate/)
 })
 
 test('a request trusts the hashed certificates in the folders of SSL_CERT_DIR', async (context) => {
@@ -93,18 +93,18 @@ test('a request trusts the hashed certificates in the folders of SSL_CERT_DIR', 
   mkdirSync(folder)
   copyFileSync(context.own, join(folder, 'own.pem'))
   process.env['SSL_CERT_DIR'] = `/nowhere:${folder}`
-  match(await request(context), /self.signed certificate/)
+  match(await runRequestJob(context), /self.signed certificate/)
 
   execFileSync('openssl', ['rehash', folder])
 
   // Even root cannot read this as a file.
   mkdirSync(join(folder, '01234567.0'))
-  is(await request(context), 'succeeded')
+  is(await runRequestJob(context), 'succeeded')
 })
 
 test('a request trusts NODE_EXTRA_CA_CERTS, too', async (context) => {
   Object.assign(process.env, { SSL_CERT_FILE: context.other, NODE_EXTRA_CA_CERTS: context.own })
-  is(await request(context), 'succeeded')
+  is(await runRequestJob(context), 'succeeded')
 })
 
 test("a client trusts the system's certificates, unless it is given a CA", async ({ url, own, other }) => {
@@ -113,6 +113,7 @@ test("a client trusts the system's certificates, unless it is given a CA", async
   for (const ca of [undefined, readFileSync(other)]) {
     const node = new Node(url, { ca })
     const response = await node.attempt({ method: 'GET', path: '/', responseTimeoutMs: 60_000 })
+    // The request fails exactly when the unrelated CA replaces the system's certificates.
     is(response instanceof NoResponse, ca !== undefined)
   }
 })

@@ -161,7 +161,7 @@ test("each path in etcd's definitions responds under /v3 and /v3beta, or names t
 
   const unimplemented = new Set<string>()
   for (const path of paths.flatMap((v3Path) => [v3Path, v3Path.replace('v3', 'v3beta')])) {
-    // Some valid requests would wait forever.
+    // Send invalid JSON, because some valid requests would wait forever.
     const response = await fetch(`${ours.url}${path}?pretty=true`, { method: 'POST', body: '{' })
     if (response.status === 501) unimplemented.add(path.split('/').slice(2, 4).join('/'))
     else match(await response.text(), 'must be JSON', path)

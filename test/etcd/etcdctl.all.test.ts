@@ -82,6 +82,7 @@ test('put, get, txn, del, watch and compaction work', async () => {
   const watch = start('watch --prefix a/ --rev 1')
 
   is(await etcdctl('put a/1 one'), 'OK')
+  // The input has three blocks: the comparison, the requests on success, and those on failure.
   match(await etcdctl('txn', 'value("a/1") = "one"\n\nput a/2 two\n\nput a/2 wrong\n\n'), /^SUCCESS/)
   is(await etcdctl('get --prefix a/'), 'a/1\none\na/2\ntwo')
   is(await etcdctl('del a/1'), '1')
@@ -89,6 +90,7 @@ test('put, get, txn, del, watch and compaction work', async () => {
   await watch.shows(/^PUT\na\/1\none\nPUT\na\/2\ntwo\nDELETE\na\/1\n/)
   await watch.stop()
 
+  // An empty store has revision 1, so the put, the txn and the del made revisions 2, 3 and 4.
   is(await etcdctl('get a/1 --rev 2'), 'a/1\none')
   is(await etcdctl('compaction 4'), 'compacted revision 4')
   match(await etcdctl('get a/1 --rev 2'), /Error: etcdserver: mvcc: required revision has been compacted/)
@@ -126,10 +128,12 @@ test('a lock and an election pass to the next contender', async () => {
 
 test('the commands for members, status, health, hashes, alarms and defragmentation work', async () => {
   equal((await etcdctl('member list')).match(/http:\S+(?=,)/g), env['ETCDCTL_ENDPOINTS']?.split(','))
+  // Each of the three nodes reports itself as etcd 3.5.16.
   is((await etcdctl('endpoint status')).match(/, 3\.5\.16, /g)?.length, 3)
   is((await etcdctl('endpoint health')).match(/is healthy/g)?.length, 3)
 
   await Promise.all(group.nodes.map(({ replica }) => replica.barrier()))
+  // All nodes report the same hash.
   equal([...new Set((await etcdctl('endpoint hashkv')).match(/(?<=, )\d+/g))].length, 1)
   is((await etcdctl('defrag')).match(/Finished/g)?.length, 3)
   is(await etcdctl('alarm list'), '')
@@ -139,6 +143,7 @@ test('the commands for members, status, health, hashes, alarms and defragmentati
   match(await etcdctl('put a b'), /Error: etcdserver: mvcc: database space exceeded/)
   match(await etcdctl('alarm disarm'), /alarm:NOSPACE/)
   is(await etcdctl('put a b'), 'OK')
+  // etcd's user management is not implemented, and the error names the replacement.
   match(await etcdctl('user list'), /Unimplemented.*"quorate token"/)
 })
 

@@ -131,6 +131,7 @@ test('objects are created, changed, listed in pages, watched and deleted', async
     ['ADDED', 'DELETED'],
   )
   match(await kubectl('get configmaps --chunk-size=2 -o name'), /^configmap\/a\n(.*\n)?configmap\/large\n$/)
+  // An update that is based on an outdated version is rejected.
   match(
     (await tryKubectl('replace -f -', configMap('a', { late: '' }, { resourceVersion: firstVersion })))
       .stderr,

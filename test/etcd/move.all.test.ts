@@ -35,7 +35,7 @@ const passwords: Record<string, string> = {}
 
 /** The members that were seen outside of recovery. */
 const primaries = new Set<number>()
-let watchdog: Promise<void> | undefined
+let primaryMonitor: Promise<void> | undefined
 let isOver = false
 
 const etcdUrl = (): string => `http://${hosts.clientHost.address}:12379`
@@ -85,25 +85,28 @@ function startProxy(target: string): void {
   proxy = spawn('proxy', process.execPath, ['-e', proxyScript, target])
 }
 
-/** Changes a route and a PostgreSQL setting, and waits until the clients have applied both. */
-async function expectClientsToFollow(url: string, number: number): Promise<void> {
+/**
+ * Changes a route and a PostgreSQL setting, and waits until the clients have applied both. Each call needs a
+ * higher `marker`, which appears in the new values.
+ */
+async function expectClientsToFollow(url: string, marker: number): Promise<void> {
   const curl = async (...args: string[]) => (await hosts.clientHost.exec('curl', ['-sS', ...args])).stdout
 
-  await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${number}`)
+  await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${marker}`)
   await waitUntil(
-    async () => (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${number}`),
-    `Traefik has route ${number}`,
+    async () => (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${marker}`),
+    `Traefik has route ${marker}`,
   ).catch((error) => {
     throw new Error(`${error.message}\n${readFileSync(hosts.file('traefik.log'), 'utf8').slice(-4_000)}`)
   })
 
   const config = JSON.parse(await etcdctl(url, 'get', '--print-value-only', '/patroni/shop/config'))
-  const changed = { ...config, postgresql: { parameters: { work_mem: `${number}MB` } } }
+  const changed = { ...config, postgresql: { parameters: { work_mem: `${marker}MB` } } }
   await etcdctl(url, 'put', '/patroni/shop/config', JSON.stringify(changed))
-  for (const member of [1, 2]) await databases.waitForSql(member, 'show work_mem', `${number}MB`)
+  for (const member of [1, 2]) await databases.waitForSql(member, 'show work_mem', `${marker}MB`)
 
-  await databases.waitForSql(1, `insert into orders values (${number})`, 'INSERT 0 1')
-  await databases.waitForSql(2, 'select max(id) from orders', `${number}`)
+  await databases.waitForSql(1, `insert into orders values (${marker})`, 'INSERT 0 1')
+  await databases.waitForSql(2, 'select max(id) from orders', `${marker}`)
 }
 
 /** Returns the leader's key, with its lease and its revisions. */
@@ -112,6 +115,7 @@ const readLeader = async (url: string): Promise<unknown> =>
 
 /** Waits until the leader has renewed its lease, which resets its TTL. */
 async function waitForRenewal(): Promise<void> {
+  // Patroni logs this phrase in each loop in which it leads.
   const count = (): number => databases.readLog(1).split('the leader with the lock').length
   const before = count()
   await waitUntil(async () => count() > before + 1, 'db1 has renewed its lease')
@@ -148,7 +152,7 @@ test('Patroni and Traefik run on etcd', async () => {
   ])
   await expectClientsToFollow(etcdUrl(), 11)
 
-  watchdog = (async () => {
+  primaryMonitor = (async () => {
     for (; !isOver; await sleep(500)) {
       for (const member of [1, 2]) {
         if ((await databases.sql(member, 'select pg_is_in_recovery()')) === 'f') primaries.add(member)
@@ -195,7 +199,7 @@ test('after a snapshot is restored, both clients follow etcd again', async () =>
 
 test('PostgreSQL never had two primaries', async () => {
   isOver = true
-  await watchdog
+  await primaryMonitor
 
   equal([...primaries], [1])
   not.match(databases.readLog(2), /promot/i)
@@ -223,7 +227,7 @@ test('a node that restarts still lists a dead member, so the cluster is not repo
 
 test.after(async () => {
   isOver = true
-  await watchdog
+  await primaryMonitor
   await hosts?.[Symbol.asyncDispose]()
 })
 

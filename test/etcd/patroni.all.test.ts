@@ -55,6 +55,7 @@ test('losing any one host causes no database failover', async () => {
     await hosts.revive(nodeid)
   }
 
+  // db1 was never restarted, and db2 is still a standby ('t' is PostgreSQL's true).
   equal(
     [
       await databases.sql(1, 'select pg_postmaster_start_time()'),
@@ -81,6 +82,7 @@ test('when the leader dies, its lease expires, and the other database takes over
   is((await hosts.clientHost.exec('runuser', stopArgs)).code, 0)
 
   await databases.waitForSql(2, 'insert into orders values (8)', 'INSERT 0 1')
+  // The sum includes row 7, which db1 wrote.
   is(await databases.sql(2, 'select sum(id) from orders'), '15')
   is(await hosts.quorate('kv', 'get', '/patroni/shop/leader'), 'db2')
 })

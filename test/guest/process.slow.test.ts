@@ -27,6 +27,7 @@ const command = (mode: string, args: readonly string[], isWorker = false): strin
   ...args,
 ]
 
+/** The script's last line lists the parts of the global state that changed. */
 function expectNoChanges({ end, output, errors }: ProcessResult): void {
   is(end, 0, errors)
   equal(JSON.parse(output.trim().split('\n').at(-1) as string), [])

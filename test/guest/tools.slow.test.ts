@@ -54,26 +54,27 @@ const entries = ['core', 'client', 'cmap-config', 'cpg-transport', 'lease/proces
 test('each exported error class recognizes the errors of a second copy, and no others', async () => {
   const code = entries.map((entry, index) => `export * as entry${index} from '@quorate/${entry}'`).join('\n')
   const copies = await import(pathToFileURL(await bundle('copy.mjs', code)).href)
-  let count = 0
+  let classCount = 0
 
   for (const [index, entry] of entries.entries()) {
-    for (const [name, type] of Object.entries<typeof Error>(await import(`@quorate/${entry}`))) {
-      if (!(type?.prototype instanceof Error)) continue
-      count += 1
+    for (const [name, errorClass] of Object.entries<typeof Error>(await import(`@quorate/${entry}`))) {
+      if (!(errorClass?.prototype instanceof Error)) continue
+      classCount += 1
 
       const copy = copies[`entry${index}`][name]
-      class Subclass extends type {}
+      class Subclass extends errorClass {}
 
-      assert.ok(Object.create(copy.prototype) instanceof type, name)
+      assert.ok(Object.create(copy.prototype) instanceof errorClass, name)
       assert.ok(Object.create(Subclass.prototype) instanceof copy, name)
-      assert.ok(!(Object.create(type.prototype) instanceof Subclass), name)
+      assert.ok(!(Object.create(errorClass.prototype) instanceof Subclass), name)
 
-      const parent = Object.create(Object.getPrototypeOf(type.prototype))
-      for (const other of [parent, null, 'text']) assert.ok(!(other instanceof type), name)
+      const parent = Object.create(Object.getPrototypeOf(errorClass.prototype))
+      for (const other of [parent, null, 'text']) assert.ok(!(other instanceof errorClass), name)
     }
   }
 
-  assert.ok(count >= 9, `Only ${count} classes were found`)
+  assert.ok(classCount >= 9, `Only ${classCount} classes were found`)
+  // `isRejection` also recognizes a rejection from the copy of core, which is `entry0`.
   assert.ok(isRejection(new copies.entry0.Rejection('empty'), machine, 'empty'))
 })
 

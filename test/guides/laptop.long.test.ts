@@ -51,6 +51,9 @@ test('a save keeps the token and the data, and says which edits need a new versi
   const command = [...dev, '--storage', temporaryFolder('dev')]
   const tokens = new Set<string>()
 
+  // Each row has an edit of edited-service.ts, the counter after one `add`, and the expected warning. `add`
+  // normally adds 1, but 10 with `otherResult` and 100 with `newField`. It throws with `typo`, and
+  // `nextVersion` migrates the counter to 1,000.
   for (const [edit, result, change] of [
     ['none', 1],
     ['none', 2],
@@ -85,25 +88,25 @@ test('a save keeps the token and the data, and says which edits need a new versi
 })
 
 test('incompatible data is moved aside, and the advice restores it', async () => {
-  for (const [before, edit, reason] of [
+  for (const [firstEdit, edit, reason] of [
     ['nextVersion', 'none', 'version is lower'],
     ['none', 'noPrevious', "'previous' lacks"],
     ['none', 'otherType', "field 'value' was a number"],
     ['none', 'lostTimer', 'needs timers.remind'],
   ] as const) {
     const command = [...dev, '--storage', temporaryFolder('dev with space')]
-    const add = async (edit: string) => {
-      await using run = await start(command, edit)
+    const add = async (editName: string) => {
+      await using run = await start(command, editName)
       return { result: await run.add(), log: run.warnings.join('\n') }
     }
 
-    await add(before)
+    await add(firstEdit)
     const { result, log } = await add(edit)
     is(result, 1, edit)
     match(log, reason)
 
     execSync(/and run: (.*)/.exec(log)?.[1] as string)
-    is((await add(before)).result, 2, edit)
+    is((await add(firstEdit)).result, 2, edit)
   }
 })
 
@@ -116,6 +119,7 @@ test('edited code makes a copy of the data before it replays the log of a killed
     run.kill()
   }
 
+  // Replace the data with its copy, which must still have the first run's increment.
   const [data = '', copy = ''] = readdirSync(folder)
     .sort()
     .map((name) => join(folder, name))
@@ -134,6 +138,7 @@ test('a failed start keeps the data', async () => {
       is(await run.add(), result)
     }
 
+    // `start` rejects with the output of the process.
     match(await start(command, 'badIndex').then(String, String), 'The saved data is unchanged')
   }
 })
@@ -161,6 +166,7 @@ test("quorate's playground shows a cluster's keys, and explains the framework's 
   }
 
   match(text, '"quorate.jobs.endedRunsMax"')
+  // The framework's commands start with `$`, and must not appear under these raw names.
   not.match(text, '"name":"$')
 })
 
@@ -189,6 +195,7 @@ withoutProc('--dev keeps its data, even in a folder whose path is too long for a
   for (const result of [1, 2]) {
     await using run = await start(command)
     is(await run.add(), result)
+    // A second process on the same folder fails to start.
     match(await start(command).then(String, String), 'is in use by process')
   }
 })

@@ -77,6 +77,7 @@ test('without Corosync, a hot reload keeps the node', async () => {
   await waitUntil(async () => (await post(laptop)).isEdited, 'the route is reloaded')
 
   ok((await post(laptop)).fencingToken > fencingToken)
+  // The startup message appeared only once, so the node was not opened again.
   is(app.output.match(/in a browser/g)?.length, 1)
 })
 

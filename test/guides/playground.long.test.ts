@@ -13,7 +13,7 @@ import { clusterTest } from '../support/cluster-test.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
-const start = [...process.execArgv, 'services/quorate/start/main.ts']
+const npmStart = [...process.execArgv, 'services/quorate/start/main.ts']
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
 
 /** Runs the printed commands, then `visit` with the printed address, and then presses Ctrl-C. */
@@ -58,6 +58,7 @@ async function runExamples(commands: readonly string[]): Promise<void> {
       const child = shell(finite)
       const exit = once(child, 'exit')
 
+      // The outputs run together, because the value 10 is printed without a newline.
       match(await text(child.stdout), /10I have the lock\n.*hello +every 1m /s)
       equal(await exit, [0, null])
       for (const { exitCode } of followers) is(exitCode, null)
@@ -135,7 +136,7 @@ async function takeTour(page: Page): Promise<void> {
 
 const inMemory = suite('the playground in memory')
 
-inMemory('npm start prints commands that work, and has a tour', () => play(start, takeTour))
+inMemory('npm start prints commands that work, and has a tour', () => play(npmStart, takeTour))
 
 inMemory('serve --dev prints commands that work, and offers fault injection without a tour', () =>
   play([...quorate, 'serve', '--dev'], async (page) => {
@@ -150,7 +151,7 @@ inMemory.run()
 const onDaemons = clusterTest('the playground on real daemons')
 
 onDaemons('npm start -- --corosync prints commands that work, and has the same tour', () =>
-  play([...start, '--corosync'], takeTour),
+  play([...npmStart, '--corosync'], takeTour),
 )
 
 onDaemons.run()

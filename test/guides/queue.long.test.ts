@@ -37,6 +37,7 @@ test("workers drain the queue while memory is full, and take over a dead worker'
   for (const task of 'abc') submit.post(task)
   stage.setMemoryFull(true)
   throws(() => submit.post('d'), hasCode('memory-full'))
+  // This worker dies, and never finishes its task.
   is(submit.claim().task, 'a')
 
   const work = (): string => {
@@ -47,6 +48,7 @@ test("workers drain the queue while memory is full, and take over a dead worker'
 
   equal([work(), work()], ['b', 'c'])
 
+  // A claim expires after 60 s, which returns its task to the queue.
   stage.advance(120_000)
   is(work(), 'a')
 
@@ -57,6 +59,7 @@ test("workers drain the queue while memory is full, and take over a dead worker'
 test('the number of claims is limited while memory is full', async () => {
   const { stage, submit } = await openQueue()
 
+  // Each claim needs a timer, and the guide sets `timersMax` to 1,000.
   for (let count = 0; count <= 1_000; count++) submit.post('a')
   stage.setMemoryFull(true)
   for (let count = 0; count < 1_000; count++) submit.claim()

@@ -49,6 +49,7 @@ test('machine, service and remote call have at most 35 lines, and print what the
   const client = run(use)
   await waitUntil(() => client.text.endsWith('\n'))
 
+  // The client added 5, and the shell adds 2. The client prints its own result next to each watched value.
   const shell = run(call)
   equal([await shell.exit, shell.text], [[0, null], '7\n'])
   await waitUntil(() => client.text.split('\n').length === 3)
@@ -135,6 +136,7 @@ test('the embedded replicas stay equal while corosync-cmapctl changes their sett
   const replicas = cluster.nodes.map(startReplica)
   await compareStates(replicas, 1)
 
+  // The README's command sets the step to 1,000.
   await cluster.node(2).exec('sh', ['-c', /`(corosync-cmapctl .*?)`/.exec(readme)?.[1] ?? 'false'])
   await compareStates(replicas, 1000)
 

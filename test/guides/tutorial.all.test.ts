@@ -135,6 +135,7 @@ test('npm run dev keeps the data through each save', async () => {
   await waitForStarts(1)
   const seats = ['A1']
 
+  // The saves add a reducer, add a field, introduce a typo, and restore the original.
   for (const [from, to] of [
     ['reducers: {', 'reducers: { clear({ seats }) { seats.clear() },'],
     ['initial: () => ({', 'initial: () => ({ visits: 0,'],
@@ -210,6 +211,7 @@ test('the node runs as its own user in a sandbox, and talks to the others on a f
 
   match(await host(2).run(inspectProcess), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
   is(await host(2).run("stat -c '%U %a' /var/lib/tickets"), 'tickets 700\n')
+  // /proc/net/tcp lists ports in hex.
   match(await host(2).run('cat /proc/net/tcp'), `:${(18_080).toString(16).toUpperCase()} `)
 
   await waitUntil(
@@ -217,6 +219,8 @@ test('the node runs as its own user in a sandbox, and talks to the others on a f
     'no problem',
   )
 })
+
+// Mistakes and failures of `install` and `uninstall`.
 
 /** Builds this module, and copies it to host 2 as other.mjs. */
 async function buildOther(code: string): Promise<void> {

@@ -19,6 +19,7 @@ test('keys, watches, locks, jobs and backups are correct while an operator works
     ok(Math.min(responded, events, leases, grants, attempts, ...tasks) > 0, stderr)
 
     const folder = /^Kept in (.+):$/m.exec(stderr)?.[1] as string
+    // Node 1 has a sample in which all five measurements are above zero.
     match(readFileSync(join(folder, 'resources.csv'), 'utf8'), /^[\d.]+,1(,[\d.]*[1-9][\d.]*){5}$/m)
     match(readFileSync(join(folder, 'resources.svg'), 'utf8'), 'open files')
 

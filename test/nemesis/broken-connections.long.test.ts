@@ -14,7 +14,9 @@ test('connections break before, during and after a commit, and no put is applied
 
   breakConnections()
   await waitUntil(async () => {
+    // This condition would fail if a retried put were applied again.
     await client.put(`${++puts}`, '', { condition: 'absent' })
+    // Continue until none of the three kinds of break has a count of 0.
     return !/\b0\b/.test(describeBreaks())
   }, describeBreaks)
 })

@@ -45,11 +45,13 @@ test('after 60 s of faults, the history is linearizable, and the replicas are eq
 test('an interrupt stops the run and leaves nothing behind', async () => {
   const nemesis = spawnNemesis('--minutes', '5')
 
+  // Wait for the first line with a timestamp, which shows that the run has started.
   await waitForOutput(nemesis, /\d s {2}\S/)
   const networks = networksBelow(nemesis.child.pid ?? 0)
   ok(processesIn(networks).length > 0)
 
   nemesis.child.kill('SIGINT')
+  // 130 is 128 + SIGINT.
   is(await waitForExit(nemesis), 130)
 
   await waitUntil(

@@ -16,7 +16,7 @@ let storage: string
 
 const conf = '/etc/corosync/corosync.conf'
 const key = '/etc/corosync/authkey'
-const serviceId = 61_234
+const serviceUid = 61_234
 
 async function shell(command: string, nodeid = 1): Promise<void> {
   const { code, stderr } = await cluster.node(nodeid).exec('sh', ['-ec', command])
@@ -30,7 +30,7 @@ test.before(async () => {
   // The service user exists only on node 1.
   await shell(`cp /etc/passwd /run/passwd
     sed -i /^quorate:/d /run/passwd
-    echo quorate:x:${serviceId}:${serviceId}::/:/bin/false >>/run/passwd
+    echo quorate:x:${serviceUid}:${serviceUid}::/:/bin/false >>/run/passwd
     mount --bind /run/passwd /etc/passwd
     mkdir -p /etc/corosync/uidgid.d
     printf 'uidgid {\\n  uid: quorate\\n}\\n' >/etc/corosync/uidgid.d/quorate`)
@@ -42,7 +42,7 @@ test.after(() => cluster?.close())
 
 async function admitService(isAdmitted: boolean): Promise<void> {
   await shell(
-    `corosync-cmapctl ${isAdmitted ? '-s' : '-d'} uidgid.uid.${serviceId} ${isAdmitted ? 'u8 1' : ''}`,
+    `corosync-cmapctl ${isAdmitted ? '-s' : '-d'} uidgid.uid.${serviceUid} ${isAdmitted ? 'u8 1' : ''}`,
   )
 }
 
@@ -161,6 +161,7 @@ test("Corosync's default slows writes down, and the fix works on all hosts witho
   const finding = (await diagnose())('latency')
   match(finding, /^warning: .* 30 /)
 
+  // The hint quotes the line to add, and then the command that reloads the file.
   const [, line, , reload = 'false'] = finding.split('"')
   for (const { id } of cluster.nodes) await shell(`sed -i '/^totem {/a ${line}' ${conf}`, id)
   await shell(reload, 2)
@@ -176,6 +177,7 @@ test('the clock is compared with that of a running service', async () => {
   try {
     await waitForFinding('group-clock', /^ok: /)
 
+    // Sets the CLI's clock ten minutes ahead.
     const ahead = 'data:text/javascript,{const{now}=Date;Date.now=()=>now()+6e5}'
     const finding = await diagnose({ through: ['env', `NODE_OPTIONS=--import=${ahead}`] })
     match(finding('group-clock'), /^failed: The clock is \d+ s ahead of that of node 1.*NTP/)

@@ -199,6 +199,7 @@ test('if the volumes are lost, the advised command continues the group, and repe
   )
   await waitUntilHealthy()
 
+  // Host 3 never received 'lost', so the group continues with the previous test's value.
   is((await withClient(1, (client) => client.get('key')))?.value, 'mounted')
   ok((await nextFencingToken(1)) > token)
   equal(crashes, [])

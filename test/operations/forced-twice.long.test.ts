@@ -103,6 +103,7 @@ async function forceBothHosts(): Promise<void> {
     await append(nodeid, `only-${nodeid}`)
   }
 
+  // Both hosts report the conflict, but only host 1 keeps its quorum.
   await boot(2)
   await waitForStanding(2, 'siblings', false)
   await waitForStanding(1, 'siblings', true)

@@ -39,7 +39,7 @@ function startBlank(nodeid: number): void {
   services.set(nodeid, started)
 }
 
-/** Runs `quorate` on a node. Returns its exit code and its output. */
+/** Runs `quorate` on a node. Returns `EXIT CODE: OUTPUT`. */
 async function quorate(nodeid: number, ...args: string[]): Promise<string> {
   const env = { ...process.env, QUORATE_URL: service(nodeid).url }
   const { code, stdout, stderr } = await cluster

@@ -118,6 +118,8 @@ test('three nodes start, and their leases follow the timeouts of Corosync', asyn
   for (const { id } of cluster.nodes) start(id)
   await waitUntilReady(2)
 
+  // The default TTL is 7 s + 2.5 × (token + consensus). With three nodes, token is 3,000 + 650 ms, and
+  // consensus is 1.2 times that.
   is((await get<Status>(2, '/queries/admin/status')).leaseMs, 27_075)
 })
 
@@ -168,6 +170,7 @@ test('a dead host interrupts no work on other hosts, before or after the token t
 
   const checkNothingLost = async (step: string): Promise<void> => {
     const ended = (await listRuns(2, 'work-')).filter(({ endedMs }) => endedMs)
+    // Each `lock run` has a session, and so does every second job.
     const lost = count + count / 2 - (await sessions()).length
     if (lost === 0 && ended.length === 0) return
 
@@ -203,6 +206,7 @@ test('a dead host interrupts no work on other hosts, before or after the token t
 
   cluster.configure((conf) => conf.set('totem.token', 10_000))
   await cluster.node(2).reload()
+  // The TTL becomes 7 s + 2.5 × (10,650 + 12,780 ms).
   await waitUntil(
     async () => (await sessions()).every(({ ttlMs }) => ttlMs === 65_575),
     'all sessions have the new default',
@@ -211,6 +215,7 @@ test('a dead host interrupts no work on other hosts, before or after the token t
   await loseHost()
 
   openGate('end')
+  // Each `lock run` exits with 0, and printed no warning.
   equal([await Promise.all(commands), messages], [Array(count).fill([0, null]), []])
   await waitUntil(
     async () => (await listRuns(2, 'work-')).every(({ endedMs }) => endedMs),
@@ -280,6 +285,7 @@ test('a rolling restart neither loses nor repeats a run', async () => {
   equal([...new Set(runs.map(({ status }) => status))], ['succeeded'])
   equal(listStarted('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
 
+  // Each node ran every due time, including those that passed while it was down.
   const everywhere = runs.filter(({ job }) => job === 'roll-every')
   const timesOn = (nodeid: number) =>
     everywhere.filter(({ node }) => node === nodeid).map(({ dueMs }) => dueMs)

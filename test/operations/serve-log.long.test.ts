@@ -116,6 +116,7 @@ test('a node blocks while nobody reads its log, the other nodes carry on, and no
 
   output.pause()
   await Promise.all([putAll(), resumeAfterHang()])
+  // Each command has one audit line before it runs, and another with its status.
   await waitUntil(() => log.filter((line) => line.startsWith('Audit:')).length >= 2 * count)
 })
 

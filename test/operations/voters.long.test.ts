@@ -65,6 +65,7 @@ class Load {
 
   async #run(nodeid: number): Promise<void> {
     const urls = [`unix:${socketOn(nodeid)}`]
+    // A deadline of 1 ms leaves no time for retries, which would hide failed requests.
     await using client = new StoreClient({ urls, responseTimeoutMs: hangLimitMs, deadlineMs: 1 })
     const random = new Random(nodeid)
 

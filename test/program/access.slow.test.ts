@@ -13,6 +13,10 @@ import { service } from '../../services/quorate/src/serve.ts'
 
 const test = suite<{ nodes: Nodes; socket: AsyncDisposable }>('quorate token and quorate page')
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+const dayMs = 86_400_000
+
 const path = join(temporaryFolder('access'), 'operator')
 
 test.before(async (context) => {
@@ -51,13 +55,13 @@ test('root can create, list and revoke a token, but other users are denied', asy
   match(row ?? '', /^shop +\w{12} +token +client +keys all\/ shop\/, locks \* +\S+Z by operator +\S+Z$/)
 
   const [{ credentials }] = JSON.parse((await asRoot('token', 'ls', '--json')).out.join())
-  is(Math.round((credentials[0].expiresAtMs - credentials[0].createdAtMs) / 86_400_000), 90)
+  is(Math.round((credentials[0].expiresAtMs - credentials[0].createdAtMs) / dayMs), 90)
   is((await finish('token', 'ls', '--url', nodes.url(2), '--token', token)).code, 1)
 
   is((await asRoot('token', 'revoke', 'shop')).code, 0)
   await nodes.node(2).service.barrier()
   match((await put('--token', token)).problems.join(), /^The token is unknown, or was revoked/)
-  is((await asRoot('token', 'revoke', 'shop')).code, 3)
+  is((await asRoot('token', 'revoke', 'shop')).code, notFoundExitCode)
 })
 
 test("the audit log records an operator's job changes and runs, but no variables or client runs", async () => {
@@ -92,10 +96,12 @@ test("the audit log records an operator's job changes and runs, but no variables
   await submitAs('operator', 'put', { job: 'not valid', spec }, 400)
   for (const name of ['operator', 'client'] as const) await submitAs(name, 'run', { job: 'a' })
 
+  // Each action has two lines. Keep the first, which has no status yet.
   const audits = lines.map((line) => JSON.parse(line).audit).filter((audit) => audit && !audit.status)
   equal(
     audits.map(({ identity, url, body }) => [identity, url, Object.keys(body), body['spec.command']?.length]),
     [
+      // The long command is truncated, and `length` is that of its JSON: 3,002 characters and two quotes.
       ['the-operator', '/commands/jobs/put', ['job', 'spec.command'], 3_004],
       ['the-operator', '/commands/jobs/run', ['job'], undefined],
     ],
@@ -104,13 +110,13 @@ test("the audit log records an operator's job changes and runs, but no variables
 
 test('invalid arguments create no token', async () => {
   for (const [args, code] of [
-    [['new'], 3],
-    [['new', '--keys', 'a/'], 2],
-    [['new', '--role', 'client', '--keys', ''], 2],
-    [['new', '--role', 'king'], 2],
-    [['new', '--role', 'client', '--expires', '0d'], 2],
-    [['a:b', '--role', 'client'], 2],
-    [['..', '--role', 'client'], 2],
+    [['new'], notFoundExitCode],
+    [['new', '--keys', 'a/'], usageExitCode],
+    [['new', '--role', 'client', '--keys', ''], usageExitCode],
+    [['new', '--role', 'king'], usageExitCode],
+    [['new', '--role', 'client', '--expires', '0d'], usageExitCode],
+    [['a:b', '--role', 'client'], usageExitCode],
+    [['..', '--role', 'client'], usageExitCode],
   ] as const) {
     const result = await asRoot('token', 'create', ...args)
     equal([result.code, result.out], [code, []], `${args}: ${result.problems}`)

@@ -49,7 +49,7 @@ const fired = new Set<string>()
 
 /**
  * Waits until each running node reports exactly the expected problem codes, sorted and separated by spaces.
- * Returns the nodes' metrics.
+ * `null` stands for a node that is down. Returns the nodes' metrics.
  */
 async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promise<Scrapes> {
   let scrapes: Scrapes = []
@@ -74,6 +74,7 @@ async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promi
 
 const scrapeAll = (nodes: Nodes, codes = ''): Promise<Scrapes> => scrape(nodes, [codes, codes, codes])
 
+/** A phase in which the metrics stay unchanged. */
 const hold = (scrapes: Scrapes, minutes = 30): Phase => ({ scrapes, minutes })
 
 async function expectAlerts(phases: readonly Phase[], expected: readonly string[]): Promise<void> {
@@ -335,6 +336,7 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
   // All three hosts reboot.
   await expectAlerts([hold(healthy, 15), hold(withValue(healthy, rings, 6))], [])
 
+  // If only the buckets from 1 s upwards grow, all syncs are slow. If all buckets grow, they are fast.
   await expectAlerts(grow(healthy, /quorate_disk_sync_\w+_bucket\{le="([1-9].*|\+Inf)"\}/, 100), [
     'QuorateDiskSlow',
   ])

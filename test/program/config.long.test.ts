@@ -6,6 +6,9 @@ import { equal, is, match } from 'uvu/assert'
 import { finish, openNodes } from '../../services/quorate/src/program.test-support.ts'
 import { pageSuite } from '../browser/page.test-support.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+
 test('the CLI shows, changes and completes the settings of all services', async () => {
   await using nodes = await openNodes()
   const config = async (nodeid: number, ...args: string[]) => {
@@ -37,13 +40,14 @@ test('the CLI shows, changes and completes the settings of all services', async 
   is((await config(3, 'unset', 'jobs.jobsMax')).out, 'jobs.jobsMax is 20000 (the default) on all nodes')
   match((await config(2, 'set', 'jobs.tags.a/b', 'ssd')).out, /^jobs\.tags\.a\/b is ssd on node 2 only/)
 
+  // A node's setting needs a single URL, whereas a group setting can go to any node.
   const twoUrls = ['--url', nodes.url(1), '--url', nodes.url(2)]
-  is((await finish('config', 'set', 'jobs.tags.disk', 'ssd', ...twoUrls)).code, 2)
+  is((await finish('config', 'set', 'jobs.tags.disk', 'ssd', ...twoUrls)).code, usageExitCode)
   is((await finish('config', 'unset', 'jobs.jobsMax', ...twoUrls)).code, 0)
 
-  is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, 2)
-  is((await config(2, 'get', 'jobsMax')).code, 3)
-  is((await config(2, 'ls', 'lcks')).code, 3)
+  is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, usageExitCode)
+  is((await config(2, 'get', 'jobsMax')).code, notFoundExitCode)
+  is((await config(2, 'ls', 'lcks')).code, notFoundExitCode)
 
   const { out } = await finish('complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl')
   equal(out, ['locks.ttlMsMax', 'locks.ttlMsMin'])

@@ -27,7 +27,7 @@ writeFileSync(paths.cert, expired)
 const tls = new Tls(paths)
 const nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, tls })
 const socket = await openOperatorSocket(nodes.node(1).app, join(folder, 'operator'))
-const url = ['--url', `unix:${join(folder, 'operator')}`]
+const urlArgs = ['--url', `unix:${join(folder, 'operator')}`]
 const cli = [
   process.execPath,
   ...process.execArgv,
@@ -40,18 +40,19 @@ test.after(async () => {
 })
 
 test('a backup fails if its reader has closed the pipe', async () => {
-  const child = spawn('env', [...cli, 'backup', '-', ...url])
+  const child = spawn('env', [...cli, 'backup', '-', ...urlArgs])
 
   child.stdout.destroy()
 
+  // 141 is 128 + SIGPIPE.
   equal(await once(child, 'close'), [141, null])
 })
 
 test('a command fails if its last write to a file is truncated', async () => {
-  is((await finish('kv', 'put', 'long', 'x'.repeat(1_000_000), ...url)).code, 0)
+  is((await finish('kv', 'put', 'long', 'x'.repeat(1_000_000), ...urlArgs)).code, 0)
 
   const script = `ulimit -f 1000; exec "$@" >${join(folder, 'value')}`
-  const child = spawn('sh', ['-c', script, 'sh', ...cli, 'kv', 'get', 'long', ...url])
+  const child = spawn('sh', ['-c', script, 'sh', ...cli, 'kv', 'get', 'long', ...urlArgs])
   const [problems, exit] = await Promise.all([text(child.stderr), once(child, 'close')])
 
   equal(exit, [1, null])
@@ -73,20 +74,20 @@ test('doctor fails if it cannot use the node that --url names', async () => {
 
 test("status and doctor fail while any certificate in the nodes' chain is expired", async () => {
   const listsProblem = async (): Promise<boolean> =>
-    /Node 1: .*--tls-cert/.test((await finish('status', ...url)).out.join())
+    /Node 1: .*--tls-cert/.test((await finish('status', ...urlArgs)).out.join())
 
   await waitUntil(listsProblem)
-  is((await finish('status', ...url)).code, 1)
-  match(await diagnose('problems', ...url), /^failed: /)
+  is((await finish('status', ...urlArgs)).code, 1)
+  match(await diagnose('problems', ...urlArgs), /^failed: /)
 
   writeFileSync(paths.cert, valid)
   tls.reload()
-  await waitUntil(async () => (await finish('status', ...url)).code === 0)
+  await waitUntil(async () => (await finish('status', ...urlArgs)).code === 0)
 
   writeFileSync(paths.cert, valid + expired)
   tls.reload()
   await waitUntil(listsProblem)
-  is((await finish('status', ...url)).code, 1)
+  is((await finish('status', ...urlArgs)).code, 1)
 })
 
 test.run()

@@ -37,6 +37,7 @@ test('if `quorate force` is rejected, the error suggests a command that works', 
   match(rejected.problems[0] ?? '', /not listed: 3/)
 
   const [, command = ''] = /\n {2}quorate (.+)$/.exec(rejected.problems[0] ?? '') ?? []
+  // Let a shell split the command, which checks that the path with its spaces is quoted.
   const words = execFileSync('sh', ['-c', `printf '%s\\n' ${command}`], { encoding: 'utf8' })
   const { code, out } = await finish(...words.trim().split('\n'))
   equal([code, out], [0, ['The group continues. Present nodes: 1; voters: 1']])
@@ -58,6 +59,7 @@ test('Ctrl-C stops the command while the node is unresponsive', async ({ folder 
   await once(server, 'request')
   interrupt()
 
+  // 130 is 128 + SIGINT.
   equal([await code, problems], [130, []])
 
   server.close()

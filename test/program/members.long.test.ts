@@ -46,6 +46,7 @@ test('remove, replace and add change the voters, and can be repeated', async ({ 
   match(await runMembers('replace', '1', '2'), /now 2 \(before: 1\)/)
   match(await runMembers('replace', '1', '2'), /^Nothing to change/)
 
+  // Node 7 does not exist, which is a usage error (exit code 2). Node 2 stays the only voter.
   const typo = await finish('members', 'replace', '7', '3')
   equal([typo.code, votersIn(nodes)], [2, [2]])
 
@@ -71,6 +72,7 @@ test('add shows which node it is waiting for', async ({ nodes }) => {
   const { replica } = nodes.node(1)
   await waitUntil(() => replica.status.upToDate.length === 3)
   const { changeVoters } = replica.admin
+  // Pretend that node 3 is still catching up, until the CLI has reported it.
   replica.admin.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
 
   const { out, code } = start(['members', 'add', '3'])

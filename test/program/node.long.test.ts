@@ -123,6 +123,7 @@ test('an unknown or ambiguous node is rejected', async ({ nodes }) => {
   for (const [args, code, message] of [
     [['9'], 1, /no node with the nodeid 9\. The group has the nodes 1, 2, 3/],
     [['elsewhere'], 2, /No node runs on the host 'elsewhere'/],
+    // Without an argument, the command means this host, on which all three nodes run.
     [[], 2, /Several nodes run on the host/],
   ] as const) {
     const rejected = await finish('node', 'drain', ...args)

@@ -55,6 +55,7 @@ test('a deadlock report omits foreign locks', async () => {
   await acquire('root', 'secret')
   await acquireInSecond('app/a')
 
+  // This closes a cycle of three sessions, which wait for app/b, secret and app/a.
   const { error } = (await acquire('ann', 'app/b')).body
 
   equal(
@@ -134,6 +135,7 @@ test('an attempt goes only to an identity that may see its job, and then belongs
   const getRun = async (run: number): Promise<RunInfo> =>
     (await call('root', 'POST', '/queries/jobs/getRun', { run })).body.result
 
+  // The only worker is ann's, which may not see this job, so its first attempt cannot succeed.
   await waitUntil(async () => (await getRun(foreign)).attempt > 1)
   await start('app/own')
 
@@ -156,6 +158,7 @@ test('an attempt goes only to an identity that may see its job, and then belongs
     )
   }
 
+  // Both calls fail with 410 Gone for twin and for root, and succeed for ann.
   equal(statuses, [410, 410, 410, 410, 200, 200])
 })
 
@@ -164,6 +167,8 @@ test("one identity cannot take all of a node's handler slots", async () => {
     send(person, 'POST', '/watches/jobs/attempts', {
       handlers: Array.from({ length: count }, (_, index) => `app/${name}${index}`),
     })
+  // An identity may use 50 of the node's 200 slots, so twin's 51st handler is rejected. root has no such
+  // limit.
   const responses = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
 
   await Promise.all(responses.map(({ body }) => body?.cancel()))
@@ -182,8 +187,9 @@ test("keys, jobs and runs count towards their client's share", async () => {
 
   const { store, jobs } = await group.node(1).replica.read((state) => state)
 
-  const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
-  equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
+  const { jobs: jobCount, openRuns } = jobs.accounts.get('twin') ?? {}
+  // twin is charged for its key, its job and the run that it started. root has no account.
+  equal([store.accounts.has('twin'), jobCount, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
   not.match((await call('twin', 'POST', '/queries/store/list', {})).text, 'account')
 })
 

@@ -14,6 +14,8 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { examples } from '../../services/quorate/src/examples.ts'
 import { finish, openNodes, start, token, urlsOf } from '../../services/quorate/src/program.test-support.ts'
 
+const usageExitCode = 2
+
 const folder = mkdtempSync(join(tmpdir(), 'quorate-program-'))
 const writeTempFile = (name: string, text: string): string => {
   writeFileSync(join(folder, name), text)
@@ -49,9 +51,9 @@ test('the command line takes precedence over the environment', async () => {
     [{ QUORATE_URL: url, QUORATE_TOKEN: '', QUORATE_CA: '' }, [], undefined],
   ]
 
-  for (const [environment, args, token] of calls) {
+  for (const [environment, args, expectedToken] of calls) {
     equal(await runWithEnv(environment, 'kv', 'ls', ...args), { code: 0, out: [], problems: [] })
-    is(seen.pop()?.authorization, token && `Bearer ${token}`)
+    is(seen.pop()?.authorization, expectedToken && `Bearer ${expectedToken}`)
   }
   is(seen.length, 0)
 
@@ -75,7 +77,7 @@ test('the error about an invalid connection option names the option, variable or
     ],
   ] as const) {
     const { code, problems } = await runWithEnv(environment, 'kv', 'ls', ...args)
-    equal([code, problems.at(-1)], [2, 'See quorate kv ls --help.'])
+    equal([code, problems.at(-1)], [usageExitCode, 'See quorate kv ls --help.'])
     match(problems.join('\n'), message)
   }
 })
@@ -83,7 +85,7 @@ test('the error about an invalid connection option names the option, variable or
 test('serve also reads its options from environment variables', async () => {
   const { code, problems } = await runWithEnv({ QUORATE_PORT: 'x' }, 'serve', '--dev')
 
-  is(code, 2)
+  is(code, usageExitCode)
   match(problems[0] ?? '', /'x' from env 'QUORATE_PORT' is invalid/)
 })
 
@@ -92,6 +94,7 @@ test('serve does not start a node if a signal arrives while its code is being lo
 
   interrupt()
 
+  // SIGINT is signal 2.
   is(await code, 128 + 2)
 })
 
@@ -120,6 +123,7 @@ test('a signal stops the CLI while it reads standard input', async () => {
   await new Promise((resolve) => child.stdin.write(Buffer.alloc(2 ** 20), resolve))
   child.kill('SIGTERM')
 
+  // 143 is 128 + SIGTERM.
   equal(await once(child, 'exit'), [143, null])
 })
 
@@ -165,7 +169,7 @@ test('the arguments in all examples are valid', async () => {
     const { code, problems, interrupt } = start(words, { input: 'text' })
     interrupt()
 
-    ok((await code) !== 2, `${line}: ${problems.join(' ')}`)
+    ok((await code) !== usageExitCode, `${line}: ${problems.join(' ')}`)
   }
 })
 

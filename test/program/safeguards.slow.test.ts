@@ -44,6 +44,7 @@ async function open(options: DevOptions) {
   }
 }
 
+/** Forces node 1 to continue alone. Returns `EXIT CODE: MESSAGES`. */
 async function force(...extraArgs: string[]): Promise<string> {
   const { code, problems } = await finish(
     'force',
@@ -80,6 +81,8 @@ test('`force` continues only if each node that responds says that it has no majo
         .writeHead(status, { 'quorate-node': 1 })
         .end(JSON.stringify({ error: { code, message: code, blockedNode } }))
 
+  // Each listener stands in for node 2. Only the last one states that node 2 itself is blocked. The other
+  // errors could also come from a slow majority or from a proxy.
   const cases: readonly (readonly [RequestListener, RegExp])[] = [
     [failing(503, 'no-response'), /^1: /],
     [failing(503, 'catching-up'), /^1: /],

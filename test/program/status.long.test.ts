@@ -47,6 +47,7 @@ test('events shows past events, and new events with --follow', async ({ nodes })
   }
 
   following.interrupt()
+  // 130 is 128 + SIGINT.
   equal([await following.code, following.out.length], [130, 2])
 })
 

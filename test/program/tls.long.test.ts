@@ -47,16 +47,17 @@ test('a rejected certificate request leaves no files', async () => {
 
 test('the commands that `tls enable` prints fetch the CA certificate and detect tampering', async () => {
   const { out } = await asOperator('tls', 'enable')
+  // Enabling TLS again prints the same commands.
   equal((await asOperator('tls', 'enable')).out, out)
 
-  const [fetch = '', check = ''] = out.join().match(/^ {2}.*/gm) ?? []
-  is(await shell(`${fetch}\n${check}`), 'ca.pem: OK\n')
+  const [fetchCommand = '', checkCommand = ''] = out.join().match(/^ {2}.*/gm) ?? []
+  is(await shell(`${fetchCommand}\n${checkCommand}`), 'ca.pem: OK\n')
 
   const ca = readFileSync(file('ca.pem'), 'utf8')
   is(`${(await finish('tls', 'ca', '--url', nodes.url(1))).out}\n`, ca)
 
   writeFileSync(file('ca.pem'), ca + ca)
-  is(await shell(`${check} || true`), 'ca.pem: FAILED\n')
+  is(await shell(`${checkCommand} || true`), 'ca.pem: FAILED\n')
 
   writeFileSync(file('ca.pem'), ca)
 })

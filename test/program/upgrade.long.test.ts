@@ -66,12 +66,14 @@ test('a group gets a new service while clients use the old one', async () => {
     await next.replica.ready()
     if (index === 2) break
 
+    // The store is unavailable until the last node has been replaced.
     const [status, text] = await putAt(urls[index] as string)
     is(status, 503)
     match(text, /"version-too-old".*does not run this part yet/)
   }
 
   await using store = new StoreClient({ urls, ...timeouts })
+  // An empty store has revision 1, so revision 2 shows that none of the rejected puts was applied.
   is(await store.put('a', 'x'), 2)
 
   isOver = true

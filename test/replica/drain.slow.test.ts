@@ -85,6 +85,7 @@ test(
     for (const job of ['a', 'b', 'c']) await group.submit('run', job)
     await group.advance(120_000)
 
+    // The `watch` effect has `whenDraining: 'move'`, so only 'old' stays on node 2.
     equal(group.placements, ['a@3', 'b@3', 'c@3', 'endless@3', 'old@2'])
     const { drains, leader } = group.replica(3).status
     equal(drains, [{ nodeid: 2, until: 'resume', effects: ['old'], isLeading: false }])
@@ -111,6 +112,7 @@ test(
     group.perform(2)
     await group.submit('run', 'a')
     await group.advance(60_000)
+    // No effect runs, and node 2 is still draining.
     equal([group.placements, await group.replica(1).submit.draining()], [[], [2]])
 
     await group.replica(2).admin.resume()
@@ -159,6 +161,7 @@ test(
     await group.advance()
     equal([busy?.outcome, leading?.outcome], ['pending', 'done'])
 
+    // This is the default TTL of a lease.
     await group.advance(15_000)
     is(busy?.outcome, 'done')
   }),
@@ -201,6 +204,7 @@ test(
     await group.replica(1).admin.resume({ nodeid: 2 })
     await group.advance()
 
+    // In order: the deadline, the signal, `wait: false`, the resume, and the close of node 3.
     equal(
       calls.map(({ outcome }) => outcome),
       ['DeadlineExceeded', 'Aborted', 'done', 'Aborted', 'Closed'],
@@ -232,6 +236,7 @@ test(
       return group.replica(1).submit.leaseMs()
     }
 
+    // The TTL is 7 s plus 2.5 times the failure detection time, but at least 15 s.
     is(await leaseMs(), 15_000)
 
     network.setFailureDetection(1, 8_000)
@@ -257,6 +262,7 @@ async function stall(group: Group, ms: number): Promise<void> {
   await group.advance(1_000)
 }
 
+// Corosync's failure detection times for three nodes, with a token timeout of 3 s and of 10 s.
 for (const detectionMs of [8_030, 23_430]) {
   test(
     `effects and leadership survive a stall of ${detectionMs} ms, whenever it starts after a reload`,

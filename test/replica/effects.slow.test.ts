@@ -109,6 +109,7 @@ test(
     for (const job of ['a', 'b']) await group.submit('run', job)
     await group.cluster.clock.advance(10)
 
+    // Each result names the job and its attempt.
     for (const { state } of group.replicas) equal(state.outcomes, { a: 'a 1', b: 'b 1' })
     ok((tokens[0] as number) < (tokens[1] as number))
   }),
@@ -164,6 +165,7 @@ test(
     for (const job of ['deaf', 'obedient']) await group.submit('run', job)
     await group.cluster.clock.advance(140_000)
 
+    // Both attempts time out after 60 s, and each causes a warning.
     equal(ignored, ['deaf', 'deaf'])
   }),
 )
@@ -181,6 +183,7 @@ test(
     void stop()
     await group.cluster.clock.advance(10_000)
 
+    // The warning's key is `null` for `whileLeading`.
     equal(ignored, [null])
   }),
 )
@@ -208,6 +211,7 @@ testRule(
   'an effect whose result cannot be stored or sent fails, and is not retried',
   'unfit-result-reported-for-ever',
   async (group) => {
+    // Values may nest 500 levels deep, which this one exceeds once a command wraps it.
     let deep: unknown = null
     for (let level = 0; level < 499; level++) deep = [deep]
     const unstorable = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep, response: new Response() }
@@ -357,6 +361,7 @@ test(
 
     group.performUntilAborted(1)
     await group.cluster.clock.advance(10)
+    // The two attempts that were given back do not count.
     is(group.running.get('a@1')?.attempt, 1)
   }),
 )
@@ -378,6 +383,7 @@ testRule(
   'the child process of a stopped effect can clean up, and the effect finishes only afterwards',
   'attempt-ends-before-its-work',
   async (group) => {
+    // The script prints a line once its trap is set. Exit code 7 shows that the cleanup ran to its end.
     const script = 'trap "sleep 0.3; exit 7" TERM; echo; while :; do sleep 0.01; done'
     let child = {} as ChildProcess
 

@@ -30,6 +30,7 @@ class Group extends VirtualGroup<typeof machine> {
     })
   }
 
+  /** Returns the leader's node id as each replica sees it. */
   leaders(): (number | undefined)[] {
     return this.replicas.map(({ status }) => status.leader?.nodeid)
   }
@@ -184,8 +185,10 @@ test(
     await group.cluster.clock.advance(10)
     await stop()
     await group.cluster.clock.advance(60_000)
+    // The second callback was not aborted, the first has returned, and node 1 still leads.
     equal([calls, group.leading.size, group.leaders()], [['begins'], 0, [1, 1, 1]])
 
+    // A callback that is not a function is rejected.
     throws(() => group.replica(1).whileLeading(5 as never), /whileLeading: lead/)
   }),
 )
@@ -232,6 +235,7 @@ test(
     await clock.advance(2010)
     equal(ended, ['a', 'a stopped'])
 
+    // A failing callback makes the replica step down before `stopB` is called.
     replica.whileLeading(() => {
       throw new Error('no')
     })

@@ -39,6 +39,7 @@ test('reducers see the defaults, and then each change, even after a snapshot', (
   stage.restart()
   is(stage.submit.add(), 6)
 
+  // `undefined` restores the default.
   stage.submit.$settings({ low: undefined })
   equal(stage.state.settings, { ...defaults, label: 'five' })
 })
@@ -49,6 +50,7 @@ test('onSettings runs only if a value changes, and can reject the change', () =>
   for (const low of [1, 2, 2]) stage.submit.$settings({ low })
 
   throws(() => stage.submit.$settings({ low: 3, label: 'veto' }), failsWith('vetoed', /./))
+  // The only event is the change from 1 to 2, and the vetoed change left `low` at 2.
   equal([stage.takeEvents(), stage.state.settings.low], [[[1, 2]], 2])
 })
 
@@ -74,6 +76,7 @@ test('the command validates the merged values, and changes all or nothing', () =
 
   equal(stage.state.settings, defaults)
 
+  // The `low` that was rejected above is valid together with a higher `high`.
   stage.submit.$settings({ low: 101, high: 102 })
 })
 
@@ -205,6 +208,8 @@ test('the digest depends neither on the order of the settings, nor on a JSON Sch
   is(firstDigest, secondDigest)
 })
 
+// Settings across versions.
+
 /** Upgrades to a version 2 with these settings and `overrides`, and returns the state. */
 function upgrade(settings: z.ZodType | undefined, overrides: object = {}): { readonly settings?: unknown } {
   const { name, initial } = v1.definition
@@ -235,6 +240,7 @@ for (const [title, overrides] of Object.entries({
       isNew: z.boolean().default(true),
     })
 
+    // `high` keeps its old value, `low` was 50 and is now out of range, and `label` is gone.
     equal(upgrade(next, overrides).settings, { high: 100, isNew: true, low: 2 })
     equal(Object.keys(upgrade(undefined, overrides)), ['sum', 'rows'])
   })

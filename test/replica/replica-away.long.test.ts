@@ -54,6 +54,7 @@ async function snapshotAfter(entries: number, whileDown?: () => Promise<void>): 
   await cluster.node(3).daemon.start()
   start(3)
   await allUpToDate(replicas)
+  // A single distinct digest means that all replicas agree.
   is((await digests(replicas)).length, 1)
 
   const { text } = await replica(3).waitForReport('current')

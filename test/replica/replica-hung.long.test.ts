@@ -39,6 +39,7 @@ async function resume(nodeid: number): Promise<void> {
 
   await replica(nodeid).kill('SIGCONT')
   await allUpToDate(replicas)
+  // A single distinct digest means that all replicas agree.
   is((await digests(replicas)).length, 1)
 }
 

@@ -105,27 +105,30 @@ interface Trial {
 /** Pauses and continues the daemon of node 3 while all nodes send commands. */
 async function pauseAndContinue(): Promise<Trial> {
   const ring = listEvents(3, 'view').at(-1)?.ring as string
-  const before = [1, 2].map((nodeid) => submitMany(nodeid, commandsOthers))
+  const sentBeforePause = [1, 2].map((nodeid) => submitMany(nodeid, commandsOthers))
 
   await cluster.node(3).daemon.kill('SIGSTOP')
-  const paused = submitMany(3, commandsPaused)
+  const sentWhilePaused = submitMany(3, commandsPaused)
   await replica(1).waitForStatus(
     'up to date without node 3',
     (status) => status.primary && status.members.length === 2,
   )
-  const others = await submitMany(1, commandsOthers)
+  const sentWithoutNode3 = await submitMany(1, commandsOthers)
 
   const continuedMs = instantMs()
   await cluster.node(3).daemon.kill('SIGCONT')
   await replica(3).waitForStatus('in a view of another ring', () => hasLeft(ring))
 
-  const left = listEvents(3, 'view').find((view) => view.atMs > continuedMs) as WitnessEvent
+  const nextView = listEvents(3, 'view').find((view) => view.atMs > continuedMs) as WitnessEvent
   const elsewhere = new Set([...deliveredIn(1, ring), ...deliveredIn(2, ring)])
   const deliveredAlone = [...deliveredIn(3, ring)].filter((id) => !elsewhere.has(id))
 
-  const submitted = [...(await Promise.all([...before, paused])).flat(), ...others]
+  const submitted = [
+    ...(await Promise.all([...sentBeforePause, sentWhilePaused])).flat(),
+    ...sentWithoutNode3,
+  ]
   const confirmedEarly = submitted.filter(
-    ({ outcome }) => outcome.became === 'ok' && outcome.returnedAt < left.atMs,
+    ({ outcome }) => outcome.became === 'ok' && outcome.returnedAt < nextView.atMs,
   )
   const early = new Set(confirmedEarly.map(({ id }) => id))
   return { deliveredAlone, confirmedAlone: deliveredAlone.filter((id) => early.has(id)), submitted }

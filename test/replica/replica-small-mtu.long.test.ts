@@ -35,6 +35,7 @@ test("large writes continue in the same ring after one node's MTU shrinks to 1,4
   }
 
   equal(await cluster.node(1).status(), ringBefore)
+  // A single distinct digest means that all replicas agree.
   is((await digests(replicas)).length, 1)
 })
 

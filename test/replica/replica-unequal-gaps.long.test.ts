@@ -43,6 +43,7 @@ test('a read returns a confirmed write, even if its node skipped the ack that co
   for (const counter of counters) await waitForEvent(counter, 'ack from 2')
   for (const counter of counters) counter.events.length = 0
 
+  // Node 1's ack commits the write, but node 3 never receives that ack.
   await loseAtNode3(cluster, {
     async send() {
       await one.call('resumeDisk')

@@ -14,6 +14,10 @@ const lastManStandingWindowMs = 5000
 /** Error codes of a replica that rejects a write and a read. */
 const rejected = ['DeadlineExceeded', 'NoQuorum']
 
+// Corosync's states that `untilQuorate` can wait for.
+const quorate = true
+const inquorate = false
+
 let cluster: CorosyncCluster
 let replicas: DiskReplica[]
 
@@ -63,7 +67,7 @@ test('two_node: both nodes together commit what either of them submits', async (
 
 test('two_node: both nodes stay quorate in a partition, and neither commits', async () => {
   await cluster.partition([[1], [2]])
-  for (const nodeid of [1, 2]) await untilQuorate(cluster, nodeid, [nodeid], true)
+  for (const nodeid of [1, 2]) await untilQuorate(cluster, nodeid, [nodeid], quorate)
 
   equal(await Promise.all([replica(1).refusalsIn([1]), replica(2).refusalsIn([2])]), [rejected, rejected])
   equal([await missingAt(1), await missingAt(2)], [[2], [1]])
@@ -82,7 +86,7 @@ test('two_node: a node continues alone after its peer is reported as fenced', as
 
 test('two_node: the fenced node returns with its old log, and does not commit even after a wrong fencing report', async () => {
   await replica(2).powerOn()
-  await untilQuorate(cluster, 2, [2], true)
+  await untilQuorate(cluster, 2, [2], quorate)
   equal(await replica(2).refusalsIn([2]), rejected)
 
   // The report is wrong, because node 1 runs. The restarted node 2 must not go on from its old log.
@@ -140,7 +144,7 @@ test('last_man_standing: four nodes commit', async () => {
 
 test('last_man_standing: three of four nodes are quorate, but need a fencing report for the fourth', async () => {
   await replica(4).powerOff()
-  await untilQuorate(cluster, 1, [1, 2, 3], true)
+  await untilQuorate(cluster, 1, [1, 2, 3], quorate)
 
   equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
   equal(await missingAt(1), [4])
@@ -155,7 +159,7 @@ test('last_man_standing: three of four nodes are quorate, but need a fencing rep
 test('last_man_standing: two of four nodes continue after the expected votes have shrunk', async () => {
   await waitUntil(async () => (await expectedVotes(1)) === 3 && (await expectedVotes(2)) === 3)
   await replica(3).powerOff()
-  await untilQuorate(cluster, 1, [1, 2], true)
+  await untilQuorate(cluster, 1, [1, 2], quorate)
 
   equal(await replica(2).refusalsIn([1, 2]), rejected)
 
@@ -167,7 +171,7 @@ test('last_man_standing: two of four nodes continue after the expected votes hav
 
 test('last_man_standing: the last node is not quorate, and does not commit even after fencing reports', async () => {
   await replica(2).powerOff()
-  await untilQuorate(cluster, 1, [1], false)
+  await untilQuorate(cluster, 1, [1], inquorate)
   await replica(1).reportFenced(2)
 
   equal(await replica(1).refusalsIn([1]), rejected)
@@ -183,7 +187,7 @@ test('last_man_standing: all nodes return, and nothing that was committed is los
 
 test('last_man_standing: two of four nodes are not quorate if the other two fail at the same time', async () => {
   await Promise.all([replica(3).powerOff(), replica(4).powerOff()])
-  await untilQuorate(cluster, 1, [1, 2], false)
+  await untilQuorate(cluster, 1, [1, 2], inquorate)
   await replica(1).reportFenced(3)
   await replica(1).reportFenced(4)
 
@@ -194,7 +198,7 @@ test('last_man_standing: after half of the nodes failed, three nodes do not comm
   // Corosync on node 3 starts while the cluster has no quorum. With `wait_for_all`, it then waits for all
   // nodes.
   await replica(3).powerOn()
-  await untilQuorate(cluster, 3, [1, 2, 3], false)
+  await untilQuorate(cluster, 3, [1, 2, 3], inquorate)
 
   equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
 

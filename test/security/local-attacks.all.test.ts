@@ -87,7 +87,7 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
     a.write(`/opt/impostor/uidgid.d/${user}`, `uidgid {\n  uid: ${user}\n}\n`)
   }
 
-  const service = await readPid(a, 'quorate')
+  const servicePid = await readPid(a, 'quorate')
 
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))
@@ -104,7 +104,7 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
     not.match(await a.run(readGroups), 'quorate')
   }
 
-  is(await readPid(a, 'quorate'), service)
+  is(await readPid(a, 'quorate'), servicePid)
 })
 
 test("no command or package script sends any data to another user who holds Corosync's sockets", async () => {
@@ -144,6 +144,7 @@ test("while the service is down, root's commands do not fall back to a port that
     await a.exec(`timeout 20 quorate ${command}`)
   }
 
+  // The attacker received only this test's own readiness probe.
   is(await a.run('cat /tmp/requests'), '/ready')
 })
 
@@ -169,9 +170,11 @@ async function injectLine(host: Host, file: string): Promise<void> {
 
 /** Returns whether root's next login runs the injected line. */
 const becomesRoot = async (host: Host): Promise<boolean> =>
+  // Each command runs in a login shell, which sources /etc/profile.d and thereby creates /owned.
   (await host.exec('rm -f /etc/profile.d/attack.sh; rm /owned')).code === 0
 
 test('after `cluster init`, the user quorate cannot make Corosync write outside its own directories', async () => {
+  // The attack works in a directory that Corosync may write to, so the failures below are meaningful.
   await injectLine(a, '/var/log/corosync/attack')
 
   match(await a.run('cat /var/log/corosync/attack'), /^touch \/owned$/m)
@@ -183,8 +186,8 @@ test('after `cluster init`, the user quorate cannot make Corosync write outside 
     is(await becomesRoot(a), false, root)
   }
 
-  const home = (await a.run('getent passwd root | cut -d: -f6')).trim()
-  for (const file of ['/run/attack', '/dev/attack', `${home}/attack`, '/var/lib/quorate/attack']) {
+  const rootHome = (await a.run('getent passwd root | cut -d: -f6')).trim()
+  for (const file of ['/run/attack', '/dev/attack', `${rootHome}/attack`, '/var/lib/quorate/attack']) {
     await injectLine(a, file)
     await a.run(`test ! -e ${file}`)
   }
@@ -235,6 +238,7 @@ test('a revoked join token admits no host, and a used token admits no second hos
 
   // One host revokes the tokens that `init` and `join` have printed on both.
   const tokens = await readTokens(a)
+  // The unused token from `init`, the token that admitted node 2, and the unused token from `join`.
   equal(
     tokens.map(({ inviter, node }) => [inviter, node]),
     [
@@ -259,6 +263,7 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
   is(result, 'warning')
 
   await c.run(`${/"(.*)"/.exec(hint)?.[1]}`)
+  // The fix takes effect only when Corosync restarts.
   is((await diagnose(c, 'sandbox')).result, 'warning')
 
   await c.run('systemctl restart corosync')
@@ -277,6 +282,7 @@ test('systemd rates the sandboxes of the helpers as good', async () => {
     'quorate-refresh.service',
   ]) {
     const report = await a.run(`systemd-analyze security ${unit}`)
+    // The scale runs from 0 (locked down) to 10 (fully exposed).
     ok(Number(/Overall exposure level for \S+ ([\d.]+)/.exec(report)?.[1]) < 2, report)
   }
 })

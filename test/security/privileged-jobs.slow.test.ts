@@ -57,8 +57,10 @@ rootTest("commands and requests can use only the secret files that the job's use
 
   chmodSync(folder, 0o755)
   writeFileSync(key, 'http://127.0.0.1:1/', { mode: 0o600 })
+  // The user daemon has uid and gid 1.
   chownSync(key, 1, 1)
 
+  // Nothing listens on port 1, so ECONNREFUSED shows that the request got past reading the file.
   const specs: readonly [JobSpec, RegExp][] = [
     [{ command: 'echo $KEY', envFiles: { KEY: key } }, /^succeeded: http/],
     [{ request: { urlFile: key } }, /ECONNREFUSED/],
@@ -81,6 +83,7 @@ rootTest(
     await waitUntil(() => warnings.length > 0)
 
     match(warnings[0] ?? '', /runs no commands .* ENOENT \/nowhere/)
+    // The label 'command' is missing.
     for (const replica of [down, asRoot]) equal(replica.state.nodes.get('1')?.labels, ['node 1', 'request'])
   },
 )

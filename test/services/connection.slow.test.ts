@@ -37,6 +37,7 @@ const gates: (() => void)[] = []
 const awaitGate = (): Promise<void> => new Promise((open) => gates.push(open))
 const gated = { role: 'client', input: z.void(), result: z.int() } as const
 
+/** Releases all waiting calls, and returns their number. */
 function openGates(): number {
   return gates.splice(0).map((open) => open()).length
 }
@@ -106,6 +107,7 @@ for (const webSocket of [true, false]) {
     const slow = Promise.allSettled([client.query.slowRead(), client.submit.slow()])
     await sleep(2_500)
 
+    // A retry of either call would have added a third gate.
     is(openGates(), 2)
     equal(
       (await slow).map(({ status }) => status),
@@ -122,6 +124,7 @@ for (const webSocket of [true, false]) {
     relay.hang()
     await waitUntil(() => gates.length === 2)
     relay.goOn()
+    // Release only the call at node 1.
     gates[0]?.()
 
     is(await Promise.race([slow, sleep(10_000, 'discarded', { ref: false })]).finally(() => relay.close()), 7)
@@ -143,6 +146,7 @@ for (const webSocket of [true, false]) {
 
     await waitUntil(() => gates.length === 2)
     stop.abort()
+    // These 200 commands and the slow one that was not abandoned each add 1.
     for (let round = 0; round < 20; round++) {
       await Promise.all(Array.from({ length: 10 }, () => client.submit.count()))
     }
@@ -166,6 +170,7 @@ for (const webSocket of [true, false]) {
     await Promise.all([valid.submit.count(), valid.query.total()])
     is(issued, 1)
 
+    // These tokens expired long ago. The client tries two of them, and then gives up.
     await using expired = open({ token: async () => `ann/${issued++}` })
     is(await expired.query.total().catch(({ code }) => code), 'unauthorized')
     is(issued, 3)
@@ -291,9 +296,10 @@ behindProxy('a client settles on HTTP, even if new calls keep arriving during it
     return proxy.counts.handshakes
   }
 
-  const first = await callUntil(() => responses >= 50)
+  const handshakesBefore = await callUntil(() => responses >= 50)
 
-  is(await callUntil(() => responses >= 150), first)
+  // Another 100 calls cause no further WebSocket handshake.
+  is(await callUntil(() => responses >= 150), handshakesBefore)
 
   await Promise.all(calls)
 })

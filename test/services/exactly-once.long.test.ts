@@ -191,11 +191,13 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
       `${stats.lost} of ${stats.responses} responses of HTTP were lost, and it had ${stats.streams} streams. WebSockets broke:`,
       breaks,
     )
+    // Every call is in the table, and each was applied exactly once.
     equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
     equal(results, calls)
     equal(copy, calls)
     is(startsOver, 0)
 
+    // The run proves little unless each kind of fault occurred often.
     const faults = [stats.lost, ...Object.values(breaks)]
     ok(
       faults.reduce((sum, count) => sum + count) > callCount / 3 &&

@@ -105,6 +105,7 @@ for (const [index, [kind, { code = 'memory-full' }]] of Object.entries(stateKind
     await first.call('clear', kind)
     await expectProblem(false)
     await waitUntil(async () => (await first.call('add', kind)) !== code)
+    // `add` returns the code of its rejection, or `null` if it succeeds.
     is(await first.call('add', kind), null)
 
     await first.call('clear', kind)

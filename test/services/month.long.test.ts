@@ -266,6 +266,8 @@ test('each job runs once at each scheduled time, even across daylight saving cha
 
 test('locks, leases and keys last while they are renewed, and otherwise expire on time', () => {
   equal(month.mistakes, [])
+  // Each `#abandon` creates six leases, and 62 of its calls fall due: the long one, and all but the last of
+  // the twice-daily ones.
   is(month.expired, 372)
 })
 

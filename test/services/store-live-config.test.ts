@@ -46,6 +46,7 @@ test('liveConfig follows transactions, keeps the last valid value, and reports r
     .node(1)
     .app.inject({ method: 'POST', url: '/commands/admin/revoke', headers, payload: { identity: 'app' } })
   await waitUntil(() => problems.length === 2)
+  // One problem is the invalid value, and the other is the lost access to the prefix.
   equal([problems.map(({ key }) => key), config.value.limits.size], [['app/limits/size', 'app'], 20])
 })
 

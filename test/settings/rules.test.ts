@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import { equal, is, not } from 'uvu/assert'
 import { nodes, Rig } from './rig.ts'
 
+/** Returns the warnings as `NODE: KIND SETTING`. */
 const listWarnings = (rig: Rig): string[] =>
   rig.warnings.map(({ node, kind, name }) => `${node}: ${kind} ${name}`)
 
@@ -71,24 +72,25 @@ test('a rolling upgrade does not undo `migrate`', async () => {
     await rig.settle()
   }
 
+  // `migrate` multiplies the default step of 1 by 1,000.
   is(rig.values()['step'], 1000)
 })
 
 test('a paused learner does not undo a confirmed change, and a learner leaves its map alone', async () => {
   await using rig = await Rig.start()
-  const process = new VirtualProcess(1, rig.cluster.clock, 1, () => {})
-  const starting = rig.startLearner(1, process)
+  const learnerProcess = new VirtualProcess(1, rig.cluster.clock, 1, () => {})
+  const starting = rig.startLearner(1, learnerProcess)
   await rig.wait(2_000)
   const learner = await starting
 
-  process.pause()
+  learnerProcess.pause()
   rig.cmapctl(1, 'step', '5')
   await rig.wait(2_000)
   rig.cluster.kill(1)
   await rig.wait(30_000)
   await rig.set(2, 'step', 7)
 
-  process.continue(new Random(1))
+  learnerProcess.continue(new Random(1))
   await rig.wait(30_000)
 
   equal([rig.values(2)['step'], rig.learnerWriteCount], [7, 0])
@@ -99,6 +101,7 @@ test('a paused learner does not undo a confirmed change, and a learner leaves it
 test('a rejected value takes effect as soon as another change makes it valid', async () => {
   await using rig = await Rig.start()
 
+  // `low` must be at most `high`, which is 10 by default.
   rig.cmapctl(1, 'low', '50')
   await rig.settle()
   equal([rig.values()['low'], rig.problems(1)], [1, ['low']])
@@ -111,11 +114,13 @@ test('a rejected value takes effect as soon as another change makes it valid', a
 test('values that the schema or `onSettings` rejects do not block other values in the same reload', async () => {
   await using rig = await Rig.start()
 
+  // The schema rejects this `low`, and `onSettings` rejects labels that start with 'bad'.
   rig.editFiles({ low: '50', label: 'bad secret', step: '4' })
   rig.reload([1])
   await rig.settle()
 
   equal([rig.values()['step'], rig.problems(1)], [4, ['low', 'label']])
+  // A warning must not reveal the rejected value.
   not.match(JSON.stringify(rig.warnings), 'secret')
 })
 

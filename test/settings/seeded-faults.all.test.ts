@@ -96,6 +96,7 @@ for (const [index, [name, edit]] of Object.entries(faults).entries()) {
 
     console.log(`${name}: ${failure?.message.split('\n')[0]}`)
 
+    // Only a failed assertion counts as a detection, because any other error could come from a broken edit.
     match(`${failure?.cause}`, /^AssertionError/)
   })
 }

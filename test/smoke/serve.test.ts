@@ -136,6 +136,7 @@ test('if a service is killed, its sessions survive, and clients of other nodes s
   const laterGrant = waitForGrant(2)
 
   await kill(1, 'SIGKILL')
+  // Repeating the request at another node returns the same grant.
   equal(await call(3, 'commands/acquire', lockRequest), granted)
 
   await call(3, 'commands/keepAlive', { session })
@@ -220,6 +221,7 @@ unlessSample(test)(
 )
 
 unlessSample(test)('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
+  // `cat` keeps the command running until the test closes its input. `lock run` must pass on its exit code.
   const script = 'echo runs; cat; exit 5'
   const options = ['--token', token, '--ttl', '30', '--grace', '1']
   const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
@@ -233,8 +235,9 @@ unlessSample(test)('quorate lock run keeps its lock when the node that it talks 
     (await call(3, 'queries/session', { session: holder.session })).expiresAtMs
 
   await Promise.all([kill(1, 'SIGKILL'), cluster.node(1).daemon.kill('SIGKILL')])
-  const last = await expiry()
-  await waitUntil(async () => (await expiry()) !== last)
+  // A later expiry shows that the session was renewed through another node.
+  const expiryBefore = await expiry()
+  await waitUntil(async () => (await expiry()) !== expiryBefore)
   equal((await getLock(2, 'held')).holders, [holder])
 
   child.stdin?.end()

@@ -98,6 +98,7 @@ for (const command of ['recurse', 'loop']) {
 
     const replayTo = (to: number) => [...quorate, 'replay', data, '--machine', machineFile, '--to', `${to}`]
     match(await run(process.execPath, replayTo(index - 1)), '"total": 5')
+    // Replaying the poison itself hangs until it is killed (`loop`), or overflows the stack (`recurse`).
     if (command === 'loop') {
       is(
         (await outcomeOf('timeout', ['-s', 'KILL', '15', process.execPath, ...replayTo(index)])).end,
@@ -110,6 +111,7 @@ for (const command of ['recurse', 'loop']) {
       )
     }
 
+    // A repair must not change earlier commands, but this one would also reject the `loop(5)` in the log.
     const tooStrict = defineSteps((steps) => steps > 10)
     is(await open(folder, tooStrict, 1).catch(({ code }) => code), 'MachineChanged')
     is(

@@ -148,6 +148,7 @@ test('a new group can start from a restored backup', async () => {
   const replicas = await open('b')
   const last = stateAt(Number.POSITIVE_INFINITY)
   for (const replica of replicas) equal(await replica.read(({ items }) => [...items]), last)
+  // `put` returns the number of items, and the backup had 20.
   is(await replicas[2]?.submit.put({ name: 'new', count: 1 }), 21)
 
   await close(replicas)
@@ -171,6 +172,7 @@ test('a failure to write the output is reported in one line', async () => {
   closeSync(full)
   const [problems, [code]] = await Promise.all([text(child.stderr as Readable), once(child, 'close')])
 
+  // One line of output, and exit code 1.
   equal([problems.match(/\n/g)?.length, code], [1, 1])
   match(problems, /^The output could not be written: ENOSPC/)
 })
@@ -184,6 +186,7 @@ test('the CLI exits quietly if its output is closed, and with code 2 on invalid 
     problems += text
   })
 
+  // 141 is 128 + SIGPIPE.
   equal([await once(child, 'close'), problems], [[141, null], ''])
   is((await cli('log')).code, 2)
   match((await cli('--help')).stdout, /^Usage: quorate /)

@@ -135,6 +135,7 @@ test('the disk use includes one archive after a replica has diverged', async () 
   outside.wrong = ''
 
   const diverged = learner.once('diverged')
+  // Replicas compare their states in each new epoch.
   network.reform([1, 2])
   await diverged
   await waitUntil(() => learner.status.primary)

@@ -14,13 +14,13 @@ test('a delayed response arrives even if the node closes the connection after it
   const relay = await Relay.open(`http://127.0.0.1:${(node.address() as AddressInfo).port}`)
   relay.delayMs = 50
 
-  const response = await fetch(relay.url)
+  const body = await fetch(relay.url)
     .then((response) => response.text())
     .catch(String)
   await relay.close()
   node.close()
 
-  equal(response, 'hello')
+  equal(body, 'hello')
 })
 
 test.run()

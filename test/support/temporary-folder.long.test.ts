@@ -38,6 +38,7 @@ test('a folder is removed when its process exits', async () => {
 test('a folder is removed even if the whole process group is killed', async () => {
   const { child, folder } = await makeFolder()
 
+  // A negative pid addresses the process group.
   process.kill(-(child.pid as number), 'SIGKILL')
   await once(child, 'exit')
 

@@ -11,12 +11,14 @@ test('returns the first truthy value', async () => {
 test('throws on timeout, and reports the condition and the last observed state', async () => {
   let calls = 0
 
+  const timeoutMs = 20
   const waiting = waitUntil(
     () => ++calls < 0,
     () => `${calls} calls`,
-    20,
+    timeoutMs,
   )
 
+  // The message quotes the condition's source, from which the compiler may have removed the spaces.
   await rejects(
     waiting,
     ({ message }: Error) => /calls ?< ?0/.test(message) && message.endsWith(`\n${calls} calls`),

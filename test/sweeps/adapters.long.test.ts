@@ -82,6 +82,7 @@ function* generateCalls({ method, template: path, schema }: Route): Iterable<Cal
 
   const valid = sampleOf(schema, '', 'app/thing')
   const keyed = { 'idempotency-key': path }
+  // A first call, its repetition, an invalid key, and a deadline that has passed.
   for (const headers of [keyed, keyed, { 'idempotency-key': 'a b' }, { 'quorate-deadline': '1' }]) {
     yield call(valid, headers)
   }
@@ -110,6 +111,7 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
   const statuses = new Set<unknown>()
   let actions = 0
 
+  // Discard the audit lines of the setup.
   for (const group of [plain, upgraded]) group.takeAction()
 
   for (const route of await readRoutes(plain.url)) {
@@ -135,6 +137,7 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
   equal(await upgraded.countRequests(), await plain.countRequests())
   // Later rejections are omitted until a minute ends, which is not at the same call in both groups.
   equal(upgraded.rejections.slice(0, 10), plain.rejections.slice(0, 10))
+  // The comparison proves little unless the calls had many different outcomes.
   ok(actions > 0 && plain.rejections.length > 0 && (await plain.countRequests()).length > 100)
   for (const status of [200, 400, 403, 404, 410, 422]) ok(statuses.has(status), `${status}`)
 })

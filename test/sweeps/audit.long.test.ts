@@ -59,6 +59,7 @@ test("no unprivileged client can flood the log, or keep an operator's changes ou
 
   log.assertBounded(['fencer', 'tenant'])
 
+  // After the flood, each of an operator's changes must still be logged with its status.
   for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {
     log.takeOutcomes()
     const status = await send('operator', buildPaddedRequest(route, 7_000))

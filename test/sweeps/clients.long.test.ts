@@ -259,6 +259,7 @@ async function sweep<T>(
 test('a string reaches its route unchanged, or is rejected', async () => {
   for (const url of stage.ways.values()) {
     const faults = await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))
+    // The argument is the minimum number of cases that the sweep must have tried.
     faults.assertNone(1_000)
   }
 })
@@ -275,6 +276,7 @@ const clientSideDurations = [
 const mayBeEndless = ['deadlineMs', 'outageDeadlineMs', 'waitMs']
 
 test('a number is used exactly as given, or is rejected', async () => {
+  // Node.js emits a warning if a timer gets a duration that it cannot represent.
   const overflows: Error[] = []
   process.on('warning', (warning) => warning.name.startsWith('Timeout') && overflows.push(warning))
 

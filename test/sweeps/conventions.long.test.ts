@@ -15,6 +15,10 @@ import { createQuorate } from '../../services/quorate/src/program.ts'
 import { service } from '../../services/quorate/src/serve.ts'
 import { version } from '../../services/quorate/src/version.ts'
 
+const usageExitCode = 2
+const notFoundExitCode = 3
+const conflictExitCode = 4
+
 const test = suite('sweep of the conventions')
 const map = new MemoryMap()
 let nodes: Nodes
@@ -56,6 +60,7 @@ test('all nouns accept the same verbs, and completion knows them', async () => {
     ['delete', 'rm', 'del', 'remove', 'revoke', 'unset'],
   ]) {
     for (const { words } of tree.filter(({ command }) => verbs.includes(command.name()))) {
+      // Not every noun has to accept 'revoke' and 'unset', so the slice leaves them out.
       for (const verb of verbs.slice(0, 4)) {
         const noun = words.slice(0, -1)
 
@@ -88,7 +93,7 @@ test('help COMMAND prints the help of each command, and completion follows it', 
     match(await run(['complete', '--', 'help', ...words]), verb)
   }
 
-  is((await finish('help', 'kv', 'nothing')).code, 2)
+  is((await finish('help', 'kv', 'nothing')).code, usageExitCode)
 })
 
 test('version prints the version', async () => {
@@ -166,12 +171,13 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
 
   ok(cases >= 23, `Only ${cases} settings`)
 
+  // A unit of the wrong kind is rejected.
   for (const [name, value] of [
     ['store.bytesMax', '5h'],
     ['locks.ttlMsMax', '2GiB'],
     ['locks.locksMax', '5m'],
   ] as const) {
-    is((await finish('config', 'set', name, value)).code, 2, name)
+    is((await finish('config', 'set', name, value)).code, usageExitCode, name)
   }
 })
 
@@ -211,9 +217,9 @@ test('each command that deletes many things has --dry-run, which changes nothing
   }
 
   is(await run(['kv', 'delete', 'dry/a', '--dry-run']), 'dry/a\nWould delete 1 key')
-  is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-revision', '1')).code, 4)
-  is((await finish('kv', 'delete', 'dry/none', '--dry-run')).code, 3)
-  is((await finish('token', 'revoke', 'dry', '--dry-run', '--id', 'none')).code, 3)
+  is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-revision', '1')).code, conflictExitCode)
+  is((await finish('kv', 'delete', 'dry/none', '--dry-run')).code, notFoundExitCode)
+  is((await finish('token', 'revoke', 'dry', '--dry-run', '--id', 'none')).code, notFoundExitCode)
 
   equal(await readAll(), before)
 })

@@ -57,6 +57,7 @@ async function send({ method, template }: Target, body: string | number, type = 
   return { status: response.statusCode ?? 0, message }
 }
 
+/** Announces a body of 1 GiB, and reads the route's limit from the error. */
 async function findBytesMax(route: Route): Promise<number> {
   const { message } = await send(route, 2 ** 30)
   match(message, /at most \d+ bytes/, `${route.template}: ${message}`)
@@ -74,6 +75,7 @@ const jsonList = (item: string, count: number): string => `[${`${item},`.repeat(
 const jsonObject = (count: number): string =>
   `{${Array.from({ length: count }, (_, index) => `"-${index.toString(36)}":0`)}}`
 
+/** Returns bodies of at most `bytes`: deep nesting, many items, many keys, and one long key. */
 const buildCostlyBodies = (bytes: number): string[] => [
   '['.repeat(bytes / 2) + ']'.repeat(bytes / 2),
   jsonList('{}', bytes / 3 - 1),
@@ -105,6 +107,7 @@ function* listInvalid(schema: Schema, count: number): Iterable<string> {
 
 test('a list or a record of invalid items gets a short error', async () => {
   for (const route of routes) {
+    // Each item takes three bytes (`{},`), and the enclosing fields need some room.
     const count = Math.min((await findBytesMax(route)) / 3 - 100, 65_000)
     for (const body of listInvalid(route.schema.properties?.['body'] as Schema, count)) {
       await expectRejection(route, body)

@@ -272,6 +272,7 @@ for (const [name, commandCases] of Object.entries(cases)) {
       }
 
       await using _ = {
+        // Restores the settings even if the test fails.
         async [Symbol.asyncDispose]() {
           for (const setting of Object.keys(settings)) is((await run(`config unset ${setting}`)).code, 0)
         },

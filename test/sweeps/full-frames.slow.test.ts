@@ -50,6 +50,7 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
   let isWrapped = false
   const { prepare } = Dispatcher.prototype
 
+  // The first dispatch reveals the operation. Wrap it to count the calls that start and finish.
   mock.method(
     Dispatcher.prototype,
     'prepare',
@@ -57,12 +58,12 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
       const [{ newest }] = prepareArgs
       const name = newest.kind === 'watches' ? 'open' : 'run'
       const operation = newest as unknown as Record<typeof name, (...args: unknown[]) => unknown>
-      const code = operation[name]
+      const original = operation[name]
 
       if (!isWrapped) {
         mock.method(operation, name, (...args: unknown[]) => {
           started += 1
-          return (async () => code(...args))().finally(turns.step)
+          return (async () => original(...args))().finally(turns.step)
         })
       }
 

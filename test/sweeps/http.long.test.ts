@@ -81,6 +81,9 @@ function buildRequest({ field }: Case, value: unknown, name: string): Parts {
   return { ...parts, body: { ...body, spec: { ...work, ...cron, ...spec } } }
 }
 
+/**
+ * Returns the error of a rejected or failed request. Statuses such as 404 and 409 count as accepted input.
+ */
 const readRejection = ({ status, body }: HttpResponse): string | null =>
   status < 500 && ![400, 403].includes(status) && body?.error?.code !== 'no-such-route'
     ? null
@@ -98,6 +101,7 @@ test('each field accepts a plain value, so the other sweeps send requests that a
     faults.check(testCase.title, [], value, rejection, true)
   }
 
+  // The argument is the minimum number of cases that the sweep must have tried.
   faults.assertNone(100)
 })
 

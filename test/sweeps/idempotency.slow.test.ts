@@ -175,6 +175,7 @@ test('if the response to a write is lost, the client gets the original outcome f
   const name = stage.newName()
   await (await direct.locks.openSession({ ttlMs: 60_000 })).acquire(name)
 
+  // Each row has a write and the result of its first execution. It must add exactly one command to the log.
   const changes: readonly (readonly [(clients: Clients) => Promise<unknown>, unknown])[] = [
     [async ({ store }) => typeof (await store.put(name, 'a', { condition: 'absent' })), 'number'],
     [({ store }) => store.delete(name), true],
@@ -200,6 +201,7 @@ test('a session is opened once, even if the limits change before the request is 
   await locks.submit.$settings({ ...locks.state.settings, ttlMsMax: 50_000 })
 
   equal(await send(stage.nodes.url(2), route, parts), first)
+  // Without the key, the request counts as new and exceeds the lowered limit.
   is((await send(stage.nodes.url(2), route, { body: parts.body })).status, 400)
 })
 

@@ -125,6 +125,7 @@ function openStage(): Stage {
 /** Repeats a step until it is rejected, or no longer adds data. Returns the code of the rejection. */
 function fill(stage: Stage, step: Step): string | null {
   for (let count = 0, bytes = -1; ; count++) {
+    // Growth has stopped if 200 steps added less than 10 kB.
     if (count % 200 === 0 && stage.memory.bytes < bytes + 10_000 && count > 0) return null
     if (count % 200 === 0) bytes = stage.memory.bytes
 
@@ -156,6 +157,7 @@ for (const [part, partSteps] of Object.entries(steps)) {
       ok([null, 'full', 'too-many-bytes', 'not-startable'].includes(code), `${code}`)
 
       const bytes = stage.memory.bytes - before
+      // The largest default quota is the store's, with a quarter of the memory.
       ok(bytes > stateBytesMax / 100 && bytes < 0.26 * stateBytesMax, `${bytes} bytes`)
 
       for (const { name, size } of listTables(stage)) if (size > 0) filledTables.add(name)
@@ -195,6 +197,7 @@ test('a full store leaves room for locks and jobs, and can be emptied', () => {
     'full',
   )
 
+  // Each of the remaining commands throws if it is rejected.
   for (const part of ['locks', 'jobs'] as const) {
     for (const [index, step] of Object.values(steps[part]).entries()) step(stage, `${index}`)
   }

@@ -104,7 +104,7 @@ async function send(route: Route, parts: Parts, token: string, namesIn?: 'query'
 }
 
 /** Adds what a valid request needs beyond its schema, and lets it use the session of its sender. */
-function complete(route: Route, sample: unknown, sender: string): Parts {
+function completeRequest(route: Route, sample: unknown, sender: string): Parts {
   const parts = JSON.parse(JSON.stringify(sample).replaceAll('"ann:', `"${sender}:`))
   const { body } = parts
 
@@ -123,7 +123,7 @@ function complete(route: Route, sample: unknown, sender: string): Parts {
 
 /** Returns a minimal request for a route, with `name` in all its strings. */
 const sampleRequest = (route: Route, name: string, sender: string): Parts =>
-  complete(route, sampleOf(route.schema, '', name), sender)
+  completeRequest(route, sampleOf(route.schema, '', name), sender)
 
 /** The sample of a run's id is 1, which is foreign. */
 const namesRun = ({ schema }: Route): boolean =>
@@ -190,6 +190,7 @@ async function stirStreams(): Promise<void> {
     group.rival,
   )
 
+  // The witness uses the rival's token and may see the secret, so it is exempt from the check.
   responses.pop()
 
   const name = await group.stir()
@@ -203,9 +204,9 @@ async function stirStreams(): Promise<void> {
 }
 
 test('each route is public, or states its role and how it treats prefixes', () => {
-  const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
+  const withoutRule = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
 
-  equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
+  equal(withoutRule.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
 
   const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
   // A reader's delegation renews and revokes itself. A joining host has its join token in the input.
@@ -293,7 +294,7 @@ async function tryForeignName(route: Route, field: Field, role: Role): Promise<s
 
   for (const namesIn of path.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
     const sendName = (name: string): Promise<HttpResponse> => {
-      const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
+      const parts = completeRequest(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
       return send(route, parts, tokens[role], namesIn)
     }
 
@@ -332,7 +333,7 @@ test('a search finds nothing foreign', async () => {
     for (const { place, kind, fill } of fieldsOf(route.schema)) {
       if (route.isRead && place[0] !== 'path' && kind === 'text') {
         for (const text of ['', 'app', 'app.', secret.slice(0, -1)]) {
-          await send(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
+          await send(route, completeRequest(route, fill(text, names.own), 'operator'), tokens.operator)
         }
       }
     }

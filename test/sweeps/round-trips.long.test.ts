@@ -28,6 +28,7 @@ test.after(() => stage.close())
 async function shell(args: readonly string[], input = ''): Promise<string> {
   const running = start(args, { input })
   const code = await running.code
+  // Exit code 2 means that the arguments or the input are invalid.
   if (code !== 0) throw new ServiceError(code === 2 ? 'bad-request' : 'failed', running.problems.join('\n'))
   return running.stdout()
 }
@@ -142,6 +143,7 @@ test('a stored string comes back unchanged, or is rejected', async () => {
     }
   }
 
+  // The argument is the minimum number of cases that the sweep must have tried.
   faults.assertNone(400)
 })
 
@@ -164,14 +166,17 @@ async function runScript(lines: string) {
 test('the real CLI prints a value byte for byte', async () => {
   const { hex } = await runScript(String.raw`quorate kv put k a >&2; quorate kv get k
     printf '\r\n\0\033\n' | quorate kv put k >&2; quorate kv get k`)
+  // 'a', followed by the five bytes from printf, with no newline added to either.
   is(hex, '610d0a001b0a')
 })
 
 test('an argument that is not UTF-8 is rejected, but U+FFFD itself is passed on', async () => {
+  // Octal 351 is 'é' in Latin-1.
   const latin = await runScript(String.raw`quorate lock run a -- printf %s "$(printf 'caf\351')"`)
 
   equal([latin.code, latin.hex], [2, ''])
   match(latin.problem, /caf.* UTF-8/)
+  // These three bytes are U+FFFD in UTF-8.
   is((await runScript('quorate lock run a -- printf %s \ufffd')).hex, 'efbfbd')
 })
 
@@ -187,6 +192,7 @@ test('a job file that is not UTF-8 is rejected', async () => {
 })
 
 test('a job file with a number that JSON cannot represent is rejected', async () => {
+  // YAML's NaN and infinity, and 2^53 + 1.
   for (const number of ['.nan', '.inf', '9007199254740993']) {
     const running = start(['job', 'apply', '--yes', '-'], {
       input: `a: { handler: a, input: { id: ${number} } }`,

@@ -85,6 +85,7 @@ function classify(own: Field['own'], title: string): Field['kind'] {
   if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
 
   try {
+    // A duration's parser reads '1' as one second, and returns milliseconds.
     const [parsed] = [own.parseArg('1', undefined as never)].flat()
     if (parsed === 1) return 'number'
     return parsed === 1_000 ? 'seconds' : 'other'
@@ -113,9 +114,9 @@ function sampleArgument(argument: Argument, name: string): string {
  * follow it.
  */
 function buildArgs({ words, command, own, title }: Field, value: string, name: string): string[] {
-  const all = command.registeredArguments
-  const position = all.indexOf(own as Argument)
-  const values = all
+  const allArguments = command.registeredArguments
+  const position = allArguments.indexOf(own as Argument)
+  const values = allArguments
     .filter(
       (argument, index) =>
         argument.required ||
@@ -137,7 +138,7 @@ function buildArgs({ words, command, own, title }: Field, value: string, name: s
       : []
   })
 
-  const isList = all[1]?.variadic === true
+  const isList = allArguments[1]?.variadic === true
   const rest = isList ? [...values.slice(0, 1), '--', ...values.slice(1)] : values
   return [...words, ...options, ...(companions[title] ?? []), '--', ...rest]
 }
@@ -163,7 +164,7 @@ async function runForRejection(args: readonly string[], value: unknown, input = 
   await waitUntil(() => code !== undefined || (isEndless && hasStarted()))
   running.interrupt()
 
-  // 3 and 4 say that something does not exist, or has another revision.
+  // These exit codes mean that the arguments were accepted: success, not found, conflict, and our interrupt.
   if ([0, 3, 4, 130].includes(await running.code)) return null
 
   // The last line only names the help, and contains the name of the command.
@@ -200,6 +201,7 @@ test('a string reaches its route unchanged, or is rejected', async () => {
     }
   }
 
+  // The argument is the minimum number of cases that the sweep must have tried.
   faults.assertNone(1_000)
 })
 
@@ -313,6 +315,8 @@ test('each command survives a stall of the group and the handshake after it, and
   // Longer than the default deadline of the clients.
   const endMs = performance.now() + 12_000
   const asked = new Set<string>()
+  // This node stalls until `endMs`, and then has no quorum for 2 s. Its final 403 stops each command, and
+  // shows that the command was still retrying.
   const node = createServer(({ url = '' }, response) => {
     const lateMs = performance.now() - endMs
     const [status, code] =
@@ -325,11 +329,11 @@ test('each command survives a stall of the group and the handshake after it, and
   await once(node.listen(0, '127.0.0.1'), 'listening')
   const base = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
 
-  const all = [...fields()].filter(
+  const urlFields = [...fields()].filter(
     ({ title, words }) => title.endsWith('--url <url>') && words[0] !== 'doctor',
   )
   const faulty = await Promise.all(
-    all.map(async (field, index) => {
+    urlFields.map(async (field, index) => {
       const { code, problems } = start(buildArgs(field, `${base}/${index}`, '1'), { input: '1' })
       await code
       // Some commands reject these arguments without a request.
@@ -340,7 +344,7 @@ test('each command survives a stall of the group and the handshake after it, and
   ).finally(() => node.close())
 
   equal(faulty.flat(), [])
-  ok(asked.size >= 45, `Only ${asked.size} of ${all.length} commands have asked`)
+  ok(asked.size >= 45, `Only ${asked.size} of ${urlFields.length} commands have asked`)
 })
 
 test.run()

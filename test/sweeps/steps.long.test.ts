@@ -98,6 +98,7 @@ test('a command that fails after its first change is in doubt', async () => {
       if (!hasFailed()) break
       if (cluster.captureState() === before) continue
 
+      // Status 504 means that the command may have been applied, whereas 503 would claim that it was not.
       is(status, 504, `step ${step} of ${route.template} has the status ${status}`)
 
       inDoubt.add(route.template)

@@ -18,6 +18,9 @@ import { Clients } from './stage.test-support.ts'
 const test = suite('sweep of the terminal')
 let nodes: Nodes
 
+const ctrlC = '\x03'
+
+/** Tries to hide text, set the window title, overwrite the line, and reverse the writing direction. */
 const evil = 'evil\x1b[8m\x1b[30;40m\x1b]0;title\x07\x9b8m\x90\rover\b\x0e\x7f\u202e\u2066\u2028.'
 
 const name = 'thing'
@@ -42,7 +45,7 @@ async function show(args: string, last?: RegExp, main?: string): Promise<string>
   terminal.stdout.setEncoding('utf8').on('data', (chunk) => {
     const wasShown = last?.test(shown)
     shown += chunk
-    if (!wasShown && last?.test(shown)) terminal.stdin.write('\x03')
+    if (!wasShown && last?.test(shown)) terminal.stdin.write(ctrlC)
   })
 
   await once(terminal, 'close')
@@ -168,7 +171,7 @@ test("a client cannot control the terminal that shows a node's log", async () =>
     controller.abort()
     await working
   } finally {
-    terminal.stdin.write('\x03')
+    terminal.stdin.write(ctrlC)
     await once(terminal, 'close')
   }
 

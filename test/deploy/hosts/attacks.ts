@@ -14,6 +14,7 @@ export async function runAsAttackers(script: string): Promise<void> {
   is(await host(1).run(`${asNobody} sh /usr/local/bin/attack; true`), 'nobody\n')
 
   const [code, output] = await runJob(`${script}\nid -un`, { nodes: 'every' })
+  // The script ends with `id -un`, so only the user's name may appear, once per host.
   equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']], output)
 }
 

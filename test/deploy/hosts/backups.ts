@@ -20,6 +20,7 @@ test('the nightly backup keeps the newest 14 files, and deletes nothing if it fa
 
   await host(3).run('systemctl start quorate quorate-backup')
   const kept = await listBackups()
+  // The new backup and the newest 13 old ones remain.
   equal(kept.slice(0, -1), old.slice(-13))
   match(await host(3).run(`quorate replay ${folder}/${kept.at(-1)}`), /app\/greeting/)
 })
@@ -38,6 +39,7 @@ test('after the CA is replaced, tokens still work, and the old CA does not', asy
   await runCase('leak')
   for (const id of [1, 2, 3]) await untilSecure(id)
 
+  // curl exits with 60 if it cannot verify the server's certificate.
   is((await host(1).exec('curl --cacert old.pem https://10.0.0.2:8090/healthz')).code, 60)
 })
 

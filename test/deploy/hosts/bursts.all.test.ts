@@ -10,7 +10,7 @@ import { host, hostSuite, installCluster, untilReady } from './set-up.ts'
 
 const test = hostSuite('bursts')
 const ids = [1, 2, 3]
-const node = '/usr/lib/quorate/node/bin/node'
+const nodeBinary = '/usr/lib/quorate/node/bin/node'
 
 const onAll = (commands: string): Promise<string[]> => Promise.all(ids.map((id) => host(id).run(commands)))
 const listStarts = (unit: string): Promise<string[]> =>
@@ -39,7 +39,7 @@ console.log([...new Set(await Promise.all(responses))].join(''))`
 function post(unit: string, path: string, body: unknown, count = 1, id = 1): Promise<string> {
   host(id).write(`${home}/client.mjs`, clientScript)
   host(id).write(`${home}/body`, JSON.stringify(body))
-  return host(id).run(`${node} ${home}/client.mjs ${unit} ${path} ${count}`)
+  return host(id).run(`${nodeBinary} ${home}/client.mjs ${unit} ${path} ${count}`)
 }
 
 test.before(installCluster)
@@ -76,7 +76,7 @@ async function startCostly(): Promise<void> {
   const build = await buildFromSources(join(root, 'test/deploy/hosts/costly-service.ts'), 'costly')
   for (const id of ids) host(id).write('/opt/costly.mjs', build)
   await onAll(`sed -E -e '/^(Wants|EnvironmentFile)=/d' -e 's,(Directory=|/var/lib/|/run/)quorate,\\1costly,g' \\
-      -e 's,^ExecStart=.*,ExecStart=${node} /opt/costly.mjs,' /lib/systemd/system/quorate.service >/etc/systemd/system/costly.service
+      -e 's,^ExecStart=.*,ExecStart=${nodeBinary} /opt/costly.mjs,' /lib/systemd/system/quorate.service >/etc/systemd/system/costly.service
     systemctl daemon-reload; systemctl start costly`)
 }
 
@@ -98,6 +98,7 @@ test("1,000 commands of 25 ms restart no node of a user's service, which respond
   const before = await listStarts('costly')
 
   let isDone = false
+  // Hosts 1 and 2 each send 500 commands. The body is a command's duration in milliseconds.
   const burst = Promise.all([1, 2].map((id) => post('costly', '/commands/work', 25, 500, id)))
     .then(() => waitForCommands(1000))
     .finally(() => {

@@ -72,6 +72,7 @@ test('the journal has readable warnings with their priority, and JSON on request
   match(await warnings(), /^Nothing can be committed here/m)
   not.match(await warnings(), /^\{|Audit/m)
 
+  // The stray file in the data directory provokes a warning, which has level 40 in the JSON log.
   await host(1).run(
     'echo QUORATE_LOG_FORMAT=json >>/etc/default/quorate; touch /var/lib/quorate/notes; systemctl restart quorate',
   )

@@ -33,6 +33,7 @@ test('systemd restarts a service that hangs, which then catches up', async () =>
   const before = await pidOf(2)
 
   await host(2).run(`kill -STOP ${before}`)
+  // systemd reports pid 0 while the service is not running.
   await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'another process')
   await host(2).run('systemctl start quorate')
 
@@ -100,6 +101,7 @@ test("only the service's user and root can force the group", async () => {
   const { code } = await host(1).exec(
     'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/commands/admin/force -d "{}"',
   )
+  // curl exits with 7 if it cannot connect.
   is(code, 7)
 })
 

@@ -49,6 +49,7 @@ test('`doctor` and `uninstall` name a user that the service admitted, and their 
   match(await doctor(1), /^ok +access +.*root, .*notes.*quorate/m)
 
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.uid.$(id -u nobody) u8 1`)
+  // This value imitates an output line of corosync-cmapctl, as if the configuration admitted the user.
   const forged = 'x\nuidgid.config.uid.$(id -u nobody) (u8) = 1'
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.note str "${forged}"`)
   match(await doctor(1), /^warning +access +.*nobody/m)
@@ -56,6 +57,7 @@ test('`doctor` and `uninstall` name a user that the service admitted, and their 
   const printed = await host(1).run('notes uninstall 2>&1')
   match(printed, /admits .*nobody/)
 
+  // Run the command that `uninstall` quoted.
   await host(1).run(`${/"(corosync-cmapctl .*?)"/.exec(printed)?.[1]}`)
   match(await doctor(1), /^ok +access /m)
   not.match(await doctor(1), /^ok +access .*(nobody|notes)/m)
@@ -144,6 +146,7 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   for (const command of recoveryCommands) {
     const { code, stderr } = await host(1).exec(command)
     equal(await readPids(), before, command)
+    // A command may fail, but not because it is missing (127) or has wrong arguments.
     is(code === 127 || /usage/i.test(stderr), false, `${command}: ${stderr}`)
   }
 

@@ -77,6 +77,7 @@ test('repeating `init` and `join` restarts nothing', async () => {
 
 test('without TLS, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
   await host(1).run('quorate tls disable')
+  // curl exits with 7 if it cannot connect.
   is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
 
   await attackService('http://127.0.0.1:8090')

@@ -7,6 +7,7 @@ import { countProcesses, host, hostSuite, hosts, pidOf, putJob, runJob } from '.
 const test = hostSuite('jobs')
 
 test('the privileged process rejects unlisted users, even if the service asks for them', async () => {
+  // Speaks the socket's length-prefixed protocol directly, and asks to run `id` as the given user.
   const requestScript = `perl -MIO::Socket::UNIX -e '
     $s = IO::Socket::UNIX->new("/run/quorate-privileged") or die;
     print $s pack "N/a*", pack "(N/a*)*", "start", 1, 9 x 18, $ARGV[0], "/", 1, "/usr/bin/id";
@@ -38,6 +39,8 @@ test('a job reads secrets only from files that its user may read', async () => {
 test("a command gets the same environment as under cron, without the service's sandbox", async () => {
   const [, output] = await runJob(`
     umask; ulimit -n; grep -E 'NoNewPrivs|SigIgn' /proc/self/status; grep -c ' /etc ' /proc/mounts; ls /proc/$$/fd`)
+  // In order: the umask, the open file limit, no ignored signals, no NoNewPrivs, no mount on /etc, and only
+  // descriptors 0, 1 and 2.
   match(output, /^0022\n1024\nSigIgn:\t0+\nNoNewPrivs:\t0\n0\n0\n1\n2\n$/m)
 })
 
@@ -45,6 +48,7 @@ test('a run that times out leaves no process behind', async () => {
   const escapeCgroup =
     'for file in $(find /sys/fs/cgroup -name cgroup.procs); do echo $$ >$file; done 2>/dev/null'
 
+  // The unusual duration 7001 identifies these processes in the process list.
   for (const command of [
     'timeout 1000 sleep 7001 & sleep 0.5',
     'env -i /usr/bin/timeout 1000 sleep 7001',
@@ -57,6 +61,7 @@ test('a run that times out leaves no process behind', async () => {
 
 /** Starts a job whose command hides on each host as well as it can. */
 async function startHiddenJob(): Promise<void> {
+  // The sum keeps "sleep 7002" out of the shell's own command line, so that only the sleep is counted.
   const command = 'trap "" TERM; env -i setsid sleep $((7000 + 2)) & exec cat /dev/stdout >/dev/null'
   await putJob('hidden', { command, nodes: 'every', whenLost: 'fail' })
   await host(1).run('quorate job run hidden')

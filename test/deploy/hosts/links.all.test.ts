@@ -60,6 +60,7 @@ async function followAdvice(tool: string): Promise<void> {
   await within(60_000, stopped, () => cluster.partition([[1, 2], [3]]).then(() => stopped))
 
   for (const id of [1, 2]) match(await waitForStanding(id, 'silent'), /^Node 3 /)
+  // Both remaining hosts must be able to write for a whole lease, without another ring change.
   const { ring, leaseMs } = await readStatus(2)
   for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
     for (const id of [1, 2]) await host(id).run(`quorate kv put app/writer ${id}`)
@@ -91,6 +92,7 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
   }
 
   await host(1).run('corosync-cfgtool -R')
+  // Two links to each of the two peers make four.
   await waitUntil(
     async () => /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
     'the second link',

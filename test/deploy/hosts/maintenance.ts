@@ -37,16 +37,19 @@ test("root's long-running commands continue while the local service is stopped",
     quorate lock elect boss a >leader & quorate events --follow >events &
     ${untilDone.replace('env >started; ', '')}; kill $(jobs -p)`)
 
+  // Each of the six commands gets a delegated token for the other nodes.
   await waitUntil(
     async () => (await host(2).run('quorate token ls')).match(/^operator\./gm)?.length === 6,
     'six delegations',
   )
   await waitUntil(() => exists(1, 'started'), 'the command')
   match(await host(2).run('quorate token ls'), /^operator\.\w+ .*client .*big/m)
+  // The file holds the command's environment, which must not contain a token.
   not.match(await host(1).run('cat started'), /quorate_[0-9a-f]{40}/)
 
   await host(1).run('systemctl stop quorate')
   const { leaseMs }: Status = JSON.parse((await host(2).exec('quorate status --json')).stdout)
+  // Wait long enough for the locks to expire unless they are renewed through another node.
   await sleep(leaseMs + 2_000)
 
   await host(2).run('quorate kv put conf/size 2; quorate lock run small -- sleep 2')
@@ -96,6 +99,7 @@ test('a job can drain its own node and reinstall the package, which restarts the
   is(code, 0, output)
   match(await host(2).run('dpkg-query --status quorate'), /^Status: install ok installed$/m)
 
+  // systemd reports pid 0 while the service is not running.
   await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'a restart')
   await untilReady()
 })

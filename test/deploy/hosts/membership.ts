@@ -60,6 +60,7 @@ test('a removed host stops and keeps only an archive, while a node that only los
 test('a voter that was off during two changes fetches the node list before its Corosync starts', async () => {
   await host(3).run('systemctl stop quorate corosync')
   await host(4).run(await invite(2))
+  // Node ids are not reused, so host 4 is now node 5.
   await waitForLists('1,2,3,5', 3)
 
   await host(1).run('quorate cluster remove b')
@@ -107,6 +108,7 @@ async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promis
     await setSecondNetwork(3, 'up')
   }
 
+  // All four nodes must have a node list that equals the voters.
   const lists = new RegExp(`^(1,3,\\d,${nodeid}):( \\1){4}$`)
   await waitUntil(async () => lists.test(await readLists(3)), 'host 3 with the new node')
 }
@@ -125,6 +127,7 @@ test('a host that was removed while it was off can rejoin immediately', async ()
   await host(4).run('systemctl stop quorate corosync')
   await host(1).run('quorate cluster remove d')
 
+  // The join above used node id 10.
   match(await host(4).run(await invite(1)), /node 11, a /)
 
   await host(1).run('quorate cluster remove d')

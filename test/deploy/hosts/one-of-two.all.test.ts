@@ -18,6 +18,7 @@ async function expectHealth(value: string): Promise<void> {
   for (const id of [1, 2]) {
     await untilReady()
     await host(id).run('systemctl stop quorate')
+    // `3 - id` is the other host.
     is(await host(3 - id).run('quorate kv get last'), value)
     await host(id).run('systemctl start quorate')
   }
@@ -160,6 +161,7 @@ test('if the host that stopped last loses its disk, both hosts wait and suggest 
   }
 
   await runCase('accept-lost-disk')
+  // The value 'only-on-b' was lost with the disk, so the previous test's value is back.
   await expectHealth('replaced')
 })
 

@@ -52,6 +52,7 @@ test('an open handle delays neither a command nor a stop', async () => {
 })
 
 test('`install` shows the error that a build throws at startup', async () => {
+  // Only systemd sets NOTIFY_SOCKET, so the build works as a CLI but fails as a service.
   await copyNotes('throws.mjs', 1, "if (process.env.NOTIFY_SOCKET) throw new Error('No database')")
   await checkFails(1, './throws.mjs install', /does not start: .*No database.*\nThe old build runs again/)
   await checkInstalled(1, 'notes-1.mjs')
@@ -61,6 +62,7 @@ test('`status` reports a build that keeps crashing, and its advice restores the 
   const crash = "setTimeout(() => { throw new Error('Connection lost') }, 20_000)"
   await copyNotes('crashes.mjs', 1, crash)
   await host(1).run('./crashes.mjs install')
+  // Both builds have version 1, so the status must tell them apart by the suffix in parentheses.
   const versions = (await untilOutput(2, 'notes status', /VERSION/)).match(/1 \(\w+\)$/gm)
   is(new Set(versions).size, 2)
 

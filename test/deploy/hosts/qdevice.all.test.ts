@@ -14,6 +14,8 @@ const confPath = '/etc/corosync/corosync.conf'
 const onBoth = (commands: string): Promise<string[]> =>
   Promise.all([1, 2].map((id) => host(id).run(commands)))
 const doctor = async (): Promise<string> => (await host(1).exec('quorate doctor')).stdout
+
+/** In the output of corosync-quorumtool, `A,V` means that the qdevice is alive and casts its vote. */
 const waitForQdeviceVote = (id: number): Promise<string> =>
   untilOutput(id, 'corosync-quorumtool -s', / A,V,.*local/)
 

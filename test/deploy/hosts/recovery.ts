@@ -33,6 +33,7 @@ async function mountDisk(id: number): Promise<void> {
   const device = execFileSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).trim()
 
   try {
+    // Loop devices have the major number 7.
     await host(id).run(
       `mknod /dev/disk1 b 7 ${device.replace(/\D/g, '')}; mount --mkdir /dev/disk1 /var/lib/quorate`,
     )
@@ -110,12 +111,13 @@ test('a removed host can join again while it is still leaving', async () => {
 })
 
 test('`doctor` names a changed address, and cluster.md brings the host back', async () => {
+  // Host 3 moves to 10.0.0.13, and hosts 1 and 2 get a static ARP entry for that address.
   const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
   const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0
     for id in 1 2; do ip neighbour replace 10.0.0.$id lladdr 02:00:00:00:00:0$id dev eth0; done`
 
-  for (const [id, script] of [neighbour, neighbour, change].entries()) {
-    is((await cluster.node(id + 1).exec('sh', ['-ec', script], { cwd: '/' })).stderr, '')
+  for (const [index, script] of [neighbour, neighbour, change].entries()) {
+    is((await cluster.node(index + 1).exec('sh', ['-ec', script], { cwd: '/' })).stderr, '')
   }
   match(
     (await host(3).exec('quorate doctor')).stdout,
@@ -138,6 +140,7 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   host(1).write(`${home}/backup.txt`, backup)
   await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')
 
+  // An empty backup is rejected before corosync.conf is touched.
   const readConf = async () => (await host(1).exec('cat /etc/corosync/corosync.conf')).stdout
   const conf = await readConf()
   const empty = await host(1).exec('quorate cluster init --from-backup - < /dev/null')
@@ -165,6 +168,7 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
 })
 
 test('`restore` takes its node and its voters from the node list: at most five, or all with votequorum', async () => {
+  // Node 16 has this host's address, so it is the local node and must be among the voters.
   const nodes = [11, 12, 13, 14, 15, 16].map(
     (id) => `node {\n nodeid: ${id}\n ring0_addr: 10.0.0.${id === 16 ? 1 : id}\n}`,
   )

@@ -31,6 +31,7 @@ test('a default job and `nobody` reach neither Corosync nor the keys, storage an
     .map(([name, command]) => `if (${command}) >/dev/null 2>&1; then echo ${name}; fi`)
     .join('\n')
 
+  // Each attack must succeed for root. Otherwise its failure for other users would prove nothing.
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
   is(await host(1).run('sh /usr/local/bin/attack; true'), `${Object.keys(attacks).join('\n')}\nroot\n`)
 

@@ -45,6 +45,7 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   const { code, stderr } = await writer
 
   is(code, 0, stderr.slice(-1000))
+  // `3 - id` is the other host.
   is(await host(3 - id).run('quorate kv get count; echo'), await host(id).run('cat count'))
 }
 

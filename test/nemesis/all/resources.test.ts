@@ -42,6 +42,7 @@ test('growth in the first 30 minutes does not count', () => {
     checkGrowth(50, (minute) => Math.min(minute, 30)),
     [true, false],
   )
+  // Five minutes after the warm-up are too few for a trend, so the goal is not checked.
   equal(
     checkGrowth(35, (minute) => minute),
     [false, false],
@@ -55,8 +56,10 @@ test('the goal is missed if the steady node falls silent, or is restarted', () =
   const isMissed = (minute: number): boolean => resources.checkHeapGrowth(minute * 60_000).isViolation
 
   add(10, 1)
+  // The only sample is from minute 10, so by minute 120 the node has fallen silent.
   equal([isMissed(11), isMissed(120)], [false, true])
 
+  // A new pid means that the node was restarted.
   add(11, 2)
   equal(isMissed(11), true)
 })

@@ -29,6 +29,8 @@ const run = (id: number, dueS: number, overrides: Partial<RunInfo> = {}): RunInf
 })
 
 const validRuns = [run(1, 10), run(2, 20)]
+
+/** Both runs start, and exit with 0 half a second later. `Case.record` describes the format. */
 const validRecord = ['1 1 1 10.0 begins', '1 1 1 10.5 0', '2 1 2 20.0 begins', '2 1 2 20.5 0']
 
 interface Case {
@@ -45,8 +47,8 @@ interface Case {
 
 function problems({ spec, runs = validRuns, record = validRecord, suspensions = [] }: Case): string {
   const lines = record.map((line) => {
-    const [run, attempt, token, second, event] = line.split(' ')
-    return `a ${run} ${attempt} ${token} 1970-01-01T00:00:10Z node1 ${second} ${event}\n`
+    const [runId, attempt, token, second, event] = line.split(' ')
+    return `a ${runId} ${attempt} ${token} 1970-01-01T00:00:10Z node1 ${second} ${event}\n`
   })
   const job = { name: 'a', spec: { cron: '*/10 * * * * *', ...spec }, fromMs: 0, untilMs: 29_000 }
 
@@ -61,6 +63,7 @@ test('each due time has exactly one run', () => {
   match(problems({ runs: [run(1, 10)], record: validRecord.slice(0, 2) }), /due at 00:00:20, but has no run/)
   match(problems({ runs: [...validRuns, run(3, 20)] }), /due at 00:00:20, but has the runs 2, 3/)
 
+  // A late run may cover several due times, unless the job has `missed: 'all'`.
   const late = run(1, 10, { untilMs: 20_000 })
   equal(problems({ runs: [late], record: validRecord.slice(0, 2) }), '')
   match(problems({ spec: { missed: 'all' }, runs: [late] }), /run 1 .* also covers all due times/i)
@@ -99,6 +102,7 @@ test("every run finishes, and its command's outcome matches the history", () => 
 
   match(problems({ runs: withSecondRun({ status: 'running', endedMs: null }) }), /run 2 .* does not end/i)
   match(problems({ record: validRecord.slice(0, 3) }), /run 2 .* has succeeded, but its command has not/i)
+  // The service gives up on a run only after five losses.
   match(problems({ runs: withSecondRun({ status: 'lost', attempt: 4 }) }), /was lost, and not started again/)
   equal(problems({ runs: withSecondRun({ status: 'lost', attempt: 5 }) }), '')
   match(problems({ runs: withSecondRun({ status: 'stopped' }) }), /was stopped without reason/)
@@ -144,6 +148,7 @@ test('attempts do not overlap, and their tokens grow, unless a host was suspende
   equal(problems({ runs, record: overlapping(1), suspensions }), '')
   match(problems({ runs, record: overlapping(5) }), /began after token 5/)
   equal(problems({ runs, record: overlapping(5), suspensions }), '')
+  // This suspension is no excuse, because the second attempt had already started.
   match(
     problems({ runs, record: overlapping(1), suspensions: [{ node: 1, startS: 12.1, endS: 12.3 }] }),
     /began 0.40 s/,
@@ -155,7 +160,7 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
   const triggeredRun = (id: number, causeId: number) =>
     run(id, 10, { job: 'b', cause: { type: 'job', job: 'a', on: 'success', run: causeId, message: '' } })
 
-  const after = (...ids: readonly number[]) =>
+  const problemsForCauses = (...ids: readonly number[]) =>
     checkJobs({
       jobs,
       runs: [...validRuns, ...ids.map((causeId, index) => triggeredRun(10 + index, causeId))],
@@ -163,9 +168,11 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
       suspensions: [],
     }).filter((problem) => problem.includes('runs after'))
 
-  equal(after(1, 2), [])
-  equal(after(1), ["'b' has the wrong number of runs after run 2 (succeeded): 0 instead of 1."])
-  equal(after(1, 2, 2), ["'b' has the wrong number of runs after run 2 (succeeded): 2 instead of 1."])
+  equal(problemsForCauses(1, 2), [])
+  equal(problemsForCauses(1), ["'b' has the wrong number of runs after run 2 (succeeded): 0 instead of 1."])
+  equal(problemsForCauses(1, 2, 2), [
+    "'b' has the wrong number of runs after run 2 (succeeded): 2 instead of 1.",
+  ])
 })
 
 test('a bystander counts as uninterrupted only if its first attempt succeeded', () => {

@@ -4,6 +4,10 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, Resource } from './verdict.ts'
 
+// Whether the resource rejects accesses with an outdated token.
+const fenced = true
+const unfenced = false
+
 function findViolations(
   isFenced: boolean,
   ...accesses: readonly (readonly [client: string, token: number, ownedAtMs: number])[]
@@ -14,17 +18,17 @@ function findViolations(
 }
 
 test('an access by a paused client is not a violation if it is rejected', () => {
-  equal(findViolations(true, ['a', 1, 10], ['b', 2, 20], ['a', 1, 15], ['b', 2, 30]), [])
+  equal(findViolations(fenced, ['a', 1, 10], ['b', 2, 20], ['a', 1, 15], ['b', 2, 30]), [])
 })
 
 test('an access with an old token is a violation if it is accepted', () => {
-  equal(findViolations(false, ['ann', 1, 10], ['bob', 2, 20], ['ann', 1, 15]), [
+  equal(findViolations(unfenced, ['ann', 1, 10], ['bob', 2, 20], ['ann', 1, 15]), [
     "The resource accepted token 1 of 'x' from ann after token 2 from bob.",
   ])
 })
 
 test('it is a violation if two clients believe that they hold a lock at the same time', () => {
-  equal(findViolations(true, ['ann', 1, 10], ['bob', 2, 20], ['bob', 2, 30], ['ann', 1, 25]), [
+  equal(findViolations(fenced, ['ann', 1, 10], ['bob', 2, 20], ['bob', 2, 30], ['ann', 1, 25]), [
     "ann still believed that it held 'x' at least 5 ms after bob had acquired it (tokens 1 and 2).",
   ])
 })
@@ -50,6 +54,7 @@ test('a lock that was released, or lost with its session, can be granted again',
 })
 
 test('granting a lock that is still held, or reusing a token, is a violation', () => {
+  // The successful release shows that `a` still held the lock when `b` got it.
   match(checkSteps(['a', 1], ['b', 2], ['a', null]), /^violation: /)
   match(checkSteps(['a', 2], ['a', null], ['b', 2]), /^violation: /)
 })

@@ -20,6 +20,7 @@ test('operations are counted by outcome, and those without a response count as u
 })
 
 test('the longest stall can be at the start, between two responses, or at the end', () => {
+  // The history starts at 1,000 ms, and `beginMs` is relative to that.
   const history = new History(1000)
 
   equal(history.longestStall(1300), { beginMs: 0, lastsMs: 300 })
@@ -29,6 +30,7 @@ test('the longest stall can be at the start, between two responses, or at the en
   recordResponse(history, 'ok', 2000)
   // This response arrives late, because it comes from another process.
   recordResponse(history, 'ok', 1900)
+  // Only successful responses end a stall, so the longest lasts from 1,400 to 1,900 ms.
   equal(history.longestStall(2100), { beginMs: 400, lastsMs: 500 })
   equal(history.longestStall(3000), { beginMs: 1000, lastsMs: 1000 })
 })
@@ -68,6 +70,7 @@ function successfulRead(value: number, position: number, atMs: number): Recorded
   return { client: '1.0', input: read, invokedAt: atMs, outcome }
 }
 
+/** Checks the operations against a final state that has applied these command ids, in order. */
 function findViolations(operations: readonly Recorded[], ...applied: readonly number[]): readonly string[] {
   const register: Register = { value: applied.at(-1) ?? 0, applied }
   return checkHistory(operations, { contents: { '0/a': register }, atMs: 1000 })

@@ -24,6 +24,7 @@ const move = {
   deletedPrefix: 'a/',
 } as const
 
+/** Without a response, the operation's outcome is unknown. */
 const record = (invokedAt: number, request: Request, response?: StoreResponse): StoreOperation => ({
   client: '1',
   request,
@@ -34,6 +35,10 @@ const record = (invokedAt: number, request: Request, response?: StoreResponse): 
 const read = (invokedAt: number, revision: number, keys: KeyValue[]): StoreOperation =>
   record(invokedAt, { type: 'range', prefix: '' }, { revision, hasChanged: false, keys })
 
+/**
+ * Revision 2 creates a/1, revision 3 moves it to b/1, and revision 4 replaces b/1. Requests 4 and 5 have no
+ * effect.
+ */
 const history = [
   record(10, { type: 'put', id: 1, key: 'a/1' }, { revision: 2, hasChanged: true, keys: [] }),
   record(20, move),
@@ -44,6 +49,7 @@ const history = [
   read(70, 4, [b2]),
 ]
 
+/** Each response is either a batch of events, or the revision of a progress notification. */
 const watch = (from: number, ...responses: RecordedWatch['responses']): RecordedWatch => ({
   name: 'w',
   prefix: '',
@@ -110,6 +116,7 @@ test('a lease that expires early is a violation', () => {
   ]
   const seen = watch(3, [{ revision: 3, key, after: null, before: leased }])
 
+  // The read at time 50 finds the key gone, which is only correct if the lease could expire before then.
   equal(checkStore(expiringAt(40), [seen]), [])
   match(checkStore(expiringAt(60), [seen]).join(), 'expire')
 })
