@@ -29,6 +29,7 @@ test('a joiner receives the missing entries and the commands proposed meanwhile'
 
   const transcript = ensemble.takeTranscript()
   assert.ok(transcript.includes('3: fetch from 1'))
+  // Node 3 lacked the VIEW entry of the epoch that it missed (index 2) and the eight words.
   assert.ok(transcript.includes('1: entries 2 to 10'))
 })
 
@@ -55,9 +56,9 @@ const encodedSize = (message: Message): number =>
 test('a chunk contains several entries, but never exceeds its limit', () => {
   const chunkBytesMax = 300
   const ensemble = withNode3Behind({ chunkBytesMax })
-  const large = 'large'.repeat(45)
+  const largeWord = 'large'.repeat(45)
 
-  for (const word of [large, 'small']) {
+  for (const word of [largeWord, 'small']) {
     ensemble.submit(1, word)
     ensemble.deliver()
   }
@@ -75,7 +76,7 @@ test('a chunk contains several entries, but never exceeds its limit', () => {
   ensemble.view([1, 2, 3])
   ensemble.deliver()
 
-  assertAllHave(ensemble, `a b c d e f g h ${large} small`)
+  assertAllHave(ensemble, `a b c d e f g h ${largeWord} small`)
   assert.ok(Math.max(...counts) > 1, 'no chunk contains several entries')
 })
 
@@ -128,6 +129,7 @@ test('a donor does not repeat chunks that are in flight', () => {
   ensemble.inject(1, 3, fetch as Fetch)
   assert.is(count(ensemble.takeTranscript(), '1: entries'), 2)
 
+  // One of the two chunks arrives, which leaves room for one more.
   ensemble.deliver(1)
   ensemble.inject(1, 3, fetch as Fetch)
   assert.is(count(ensemble.takeTranscript(), '1: entries'), 1)
@@ -136,6 +138,7 @@ test('a donor does not repeat chunks that are in flight', () => {
 test('a joiner keeps its log if the fetched entries do not match the chain in INSTALL', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
+  // Node 3 appends an entry that nobody else receives.
   ensemble.lose = (to) => to !== 3
   ensemble.submit(3, 'own')
   ensemble.deliver(1)
@@ -153,6 +156,7 @@ test('a joiner keeps its log if the fetched entries do not match the chain in IN
   ensemble.deliverUntil(({ type }) => type === 'entries')
   assert.ok(state.installed)
 
+  // Corrupt the chain that node 3 expects, so that the donor's entries cannot match it.
   Object.assign(state.installed.install, { chain: 1 })
   ensemble.lose = (_, __, { type }) => type === 'entries'
   ensemble.inject(3, 1, { ...entriesFrom(ensemble), commit: 0 })
@@ -216,6 +220,7 @@ test('a joiner with a full queue drops the uncommitted entries that it had fetch
 
   ensemble.deliverUntil(({ type }) => type === 'fetch')
   const { state } = ensemble.actor(3)
+  // The committed log ends at index 10, so this fetches x and y as well.
   while (state.joiner !== null && state.joiner.at.index < 12) ensemble.deliver(1)
   ensemble.lose = (_, __, { type }) => type === 'entries' || type === 'fetch'
   assert.ok(state.joiner && state.joiner.at.index > state.commit)
@@ -243,6 +248,7 @@ test('a joiner stops if its committed entries differ from those of its donor', (
   const { ballot } = (state.installed as NonNullable<typeof state.installed>).install
   ensemble.takeTranscript()
 
+  // Forge a FETCH in which node 3 claims an arbitrary, wrong chain for its committed entry.
   const foreign = { index: 1, chain: 4711 as Chain }
   const donor = ensemble.actor(1).state.self.incarnation
   const request = { upTo: 10, credit: 1, partial: null, machineVersionMin: 1 }
@@ -433,6 +439,8 @@ testRule(test, backoffTitle, 'stall-not-doubled', (protocol) => {
   assert.ok(chunks < 60, `${chunks} chunks`)
 })
 
+// Entries that are too large for a donor's messages
+
 const large = 'large'.repeat(40)
 const messageBytesMax = 250
 
@@ -481,6 +489,7 @@ test('a donor sends a snapshot instead of an entry that is too large for its mes
 
 test('a donor takes a new snapshot if an entry after its last snapshot is too large for its messages', () => {
   const ensemble = withLargeEntry([1, 2], (group) => {
+    // A new learner makes node 1 take a snapshot before the large entry exists.
     group.start(4)
     group.view([1, 2, 3, 4])
     group.deliver()

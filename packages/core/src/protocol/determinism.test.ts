@@ -106,6 +106,7 @@ test(`replaying ${seedCount} random runs gives the same outputs`, () => {
     }
   }
 
+  // Guard against runs in which too little happens for the comparison to mean anything.
   assert.ok(inputs > 1250 * seedCount, `only ${inputs} inputs`)
   assert.ok(adoptions > 25 * seedCount, `only ${adoptions} adoptions`)
 })

@@ -1,3 +1,6 @@
+// How replicas compare the digests of their states. The indexes and digests in these tests are arbitrary:
+// `deliver(state, 2, 9, 1)` means that node 2 reports the digest 1 for index 9.
+
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { noBallot } from '../model/ballot.ts'
@@ -81,6 +84,7 @@ function deliverFrom(
 const deliverCopy = (state: State, nodeid: number, source: number, index: number, digest: number): void =>
   deliverFrom(state, { nodeid, pid: 10, incarnation: nodeid as Incarnation }, index, digest, group, source)
 
+/** Returns one item per `states-differ` notice: the node ids, grouped by equal digests. */
 const reportedDifferences = ({ outputs }: State): unknown[] =>
   outputs.flatMap((output) =>
     output.type === 'notice' && output.notice.notice === 'states-differ' ? [output.notice.nodeids] : [],
@@ -191,6 +195,7 @@ test('a wrong state and a copy of it do not outvote the right state, and the dif
 test("a copied state counts as the replica's own once enough others have confirmed it", () => {
   const state = createReplica()
 
+  // Node 1 has copied its state from node 2, so the agreement of node 2 alone proves nothing.
   state.source = 2 as StoreId
   takeDigest(state, 9, 1)
   deliver(state, 2, 9, 1)
@@ -199,6 +204,7 @@ test("a copied state counts as the replica's own once enough others have confirm
   deliver(state, 3, 9, 1)
   assert.is(state.source, 1)
 
+  // If all voters agree, the state is confirmed even though they share one source.
   state.source = 2 as StoreId
   takeDigest(state, 10, 1)
   deliver(state, 2, 10, 1)
@@ -290,12 +296,14 @@ test('old digests are forgotten', () => {
 
   for (let index = 1; index <= 100; index++) takeDigest(state, index, index)
 
+  // The limit is `retainedIndexesMax` in digests.ts.
   assert.ok(state.digests.size <= 16)
 })
 
 test('digests are taken at VIEW entries, every 16,384 entries, and once per minute of cluster time', () => {
   const tick = { type: 'tick', timeMs: 0 } as const
 
+  // The last two arguments are the cluster time in ms before and after the entry.
   assert.is(isDigestIndex(2, { type: 'view' } as EntryBody, 1, 2), true)
   assert.is(isDigestIndex(16_384, tick, 1, 2), true)
   assert.is(isDigestIndex(16_385, tick, 1, 59_999), false)

@@ -11,8 +11,10 @@ import { testRule } from './test-rule.test-support.ts'
 
 const test = suite('direct channel')
 const all = [1, 2, 3]
-const read = (ensemble: Ensemble, id: number, number: number): void =>
-  ensemble.input(id, { type: 'read', read: number })
+
+/** Starts a read on node `id`. Its arbitrary `readId` appears in `readable` once it can be served. */
+const read = (ensemble: Ensemble, id: number, readId: number): void =>
+  ensemble.input(id, { type: 'read', read: readId })
 const readable = (ensemble: Ensemble, id: number): number[] => ensemble.actor(id).readable
 
 /** Three voters with direct connections. Node 4 is a learner if `ids` includes it. */
@@ -86,7 +88,8 @@ for (const [fault, ackers, title] of [
 testRule(test, 'a read does not share an ASK that was already sent', 'read-shares-sent-ask', (protocol) => {
   const ensemble = connected(protocol)
 
-  for (const number of [1, 2, 3]) read(ensemble, 3, number)
+  for (const readId of [1, 2, 3]) read(ensemble, 3, readId)
+  // The first ASK and its response.
   ensemble.deliverDirect(2)
   assert.equal(readable(ensemble, 3), [1])
 
@@ -103,6 +106,7 @@ testRule(test, 'a repeated response does not count for a later ASK', 'late-index
   ensemble.deliverDirect()
 
   read(ensemble, 3, 2)
+  // Replace the second ASK with a copy of the response to the first one.
   ensemble.direct.splice(0, 1, ...responses)
   ensemble.deliverDirect()
 
@@ -139,6 +143,7 @@ test('a response counts only if it comes from a voter of the epoch and names thi
   ensemble.deliverDirect(1)
   const [{ message }] = ensemble.direct.splice(0) as [(typeof ensemble.direct)[number]]
 
+  // Three invalid responses: from the learner, for a different reader, and through the ring.
   const forOther = { ...message, reader: ensemble.actor(2).state.self.incarnation }
   ensemble.direct.push({ from: 4, to: 3, message }, { from: 1, to: 3, message: forOther })
   ensemble.deliverDirect()
@@ -169,8 +174,8 @@ test('while a dead host stalls the ring, only the first read waits for the timeo
 test('if the channel delivers nothing, only the first read waits for the timeout', () => {
   const ensemble = connected()
 
-  for (const number of [1, 2]) {
-    read(ensemble, 3, number)
+  for (const readId of [1, 2]) {
+    read(ensemble, 3, readId)
     ensemble.pass(askTimeoutMs)
   }
 
@@ -216,8 +221,8 @@ test('after an idle period, the first read also checks the clock with a PROBE', 
 
   ensemble.pass(60_000)
 
-  for (const number of [1, 2]) {
-    read(ensemble, 3, number)
+  for (const readId of [1, 2]) {
+    read(ensemble, 3, readId)
     ensemble.deliverDirect()
     ensemble.deliver()
   }
@@ -290,6 +295,7 @@ testRule(test, 'a donor keeps a FETCH that overtakes the INSTALL', 'early-fetch-
   ensemble.connect(all)
   ensemble.view(all)
 
+  // Node 3 receives the INSTALL first, and its FETCH reaches node 1 before the INSTALL does.
   ensemble.lose = (to, from, message) => {
     if (message.type !== 'install' || to !== 1) return false
     ensemble.inject(3, from, message)
@@ -311,6 +317,7 @@ testRule(
     const ensemble = joining(bySnapshot, protocol)
     const delayed: Parameters<Ensemble['inject']>[] = []
 
+    // Hold back all ring messages to node 3.
     ensemble.lose = (...delivery) => delivery[0] === 3 && delayed.push(delivery) > 0
     ensemble.submit(1, 'i')
     ensemble.deliver()
@@ -329,6 +336,7 @@ testRule(
 test('a transfer falls back to the ring as soon as its connection closes', () => {
   const ensemble = joining(bySnapshot)
 
+  // Only the FETCH and the first chunk of 8 bytes get through, so the ring must resume at that offset.
   ensemble.deliverDirect(2)
   ensemble.direct.length = 0
   ensemble.connect([1, 2])

@@ -76,6 +76,7 @@ test('a joiner gives up when too many chunks of a snapshot wait for its disk, an
   ensemble.pass(500)
   const { state } = ensemble.actor(3)
   assert.is(state.joiner, null)
+  // The second chunk of 60 bytes exceeded `backlogBytesMax`.
   assert.equal([state.backlog, state.partial?.bytes], [{ entries: 0, bytes: 120 }, 120])
 
   ensemble.takeTranscript()
@@ -99,9 +100,11 @@ test('a joiner whose disk lags requests no chunks and starts no rounds', () => {
   actor.slow = true
   ensemble.takeTranscript()
   ensemble.pass(20_000)
+  // The joiner pauses after two chunks, which fill more than half of `backlogBytesMax`.
   assert.is(actor.state.partial?.bytes, 120)
   assert.is(countRounds(ensemble), 0)
 
+  // Storing all writes but the last makes room for one more chunk.
   ensemble.sync(3, actor.waiting.length - 1)
   ensemble.pass(10)
   assert.is(actor.state.partial?.bytes, 180)
@@ -257,6 +260,7 @@ test('a replica that requests a round gives the coordinator the full takeover ti
   ensemble.pass(20_000)
   ensemble.sync(3)
 
+  // The takeover timeout is at least five collection timeouts.
   assert.ok(ensemble.actor(3).engine.deadlineMs > ensemble.now + 4 * defaultReplicaTimeouts.collectionMs)
 })
 
@@ -310,6 +314,7 @@ test('a replica keeps the entries that it must still ack, even if a write of an 
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'install')
   ensemble.actor(3).slow = true
+  // A change of the wall clock causes a write, just before the INSTALL arrives.
   ensemble.input(3, { type: 'wall', offsetMs: 5000 })
   ensemble.deliver()
 
@@ -338,6 +343,7 @@ test('a replica that leaves its epoch because of a slow disk sets `possible` to 
   }
 
   assert.not(state.active)
+  // Node 3 sent its ack for index 2, but left the epoch before that ack came back.
   assert.equal([state.certain, state.possible], [1, 2])
 })
 

@@ -30,6 +30,7 @@ test('the memory of a forgotten payload is released, even if only a few are forg
   log.forget(2)
   await collectLater()
 
+  // Only the third payload is still in memory.
   assert.equal(
     payloads.map((payload) => payload.deref() !== undefined),
     [false, false, true],

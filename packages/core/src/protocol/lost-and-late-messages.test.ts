@@ -50,9 +50,9 @@ testRule(
     ensemble.deliverUntil(({ type }, from) => type === 'promise' && from === 2)
 
     const { log } = ensemble.actor(2).state
-    const promised = log.last
+    const lastAtPromise = log.last
     ensemble.inject(2, 3, late)
-    assert.is(log.last, promised)
+    assert.is(log.last, lastAtPromise)
 
     ensemble.deliver()
     assertEqualLogs(ensemble)
@@ -90,6 +90,7 @@ testRule(
     ensemble.view(all)
     ensemble.deliver()
     assertEqualLogs(ensemble)
+    // Node 1's entries were truncated, so it resent their commands after the committed one.
     assert.is(ensemble.words(1), 'committed lost too')
   },
 )
@@ -116,6 +117,7 @@ testRule(test, 'a late PROMISE starts a round immediately', 'late-promise-ignore
 
   ensemble.actor(3).slow = true
   ensemble.view(all)
+  // The collection timeout of 50 ms expires, so the epoch starts without node 3.
   ensemble.pass(60)
   assert.equal(
     all.map((id) => ensemble.actor(id).state.active),

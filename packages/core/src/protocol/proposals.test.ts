@@ -95,6 +95,7 @@ test('commands that were skipped because of a gap are resent at most once per ep
   ensemble.deliver()
   ensemble.takeTranscript()
 
+  // Pretend that the machine skipped command 2.
   const applied = {
     ...ensemble.actor(3).machine.report(ensemble.actor(3).state.self.incarnation),
     firstPassedOver: 2,
@@ -121,6 +122,7 @@ test('an epoch that commits nothing receives a bounded number of entries', () =>
     ensemble.deliver()
   }
 
+  // The committed VIEW entry, and five uncommitted entries.
   assert.is(ensemble.actor(3).state.log.last, 6)
 
   for (const id of [1, 2]) {
@@ -205,6 +207,7 @@ test('resent commands respect a window that has shrunk', () => {
   ensemble.input(1, ensemble.actor(1).machine.report(ensemble.actor(1).state.self.incarnation))
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'propose')
+  // Only commands 1 and 2 fit into the new window.
   assert.equal(ensemble.actor(1).state.unsent, [3, 4, 5])
 
   ensemble.deliver()

@@ -1,5 +1,6 @@
 // Catching up with a snapshot: how its chunks are sent, resumed and replaced, and what it contains
-// (docs/protocol, "Snapshots").
+// (docs/protocol, "Snapshots"). After `withNode3Behind`, the donors' log has two VIEW entries and eight
+// words, which is why most snapshots here are at index 10.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -174,6 +175,8 @@ test('a FETCH cannot make a donor encode much of a snapshot in one step', () => 
   const { donor } = ensemble.actor(1).state
   assert.ok(fetch && donor)
 
+  // Ask to resume at offsets that the donor has not encoded yet. Clearing `chunksFor` keeps the limit on
+  // chunks in flight from blocking the request.
   const chunkCount = donor.chunks.length
   for (const bytes of [60, 1e9]) {
     ensemble.actor(1).state.installed?.chunksFor.splice(0)
@@ -226,6 +229,7 @@ test('a partly received snapshot is replaced only if no donor continues it, and 
   ensemble.inject(3, 1, chunk)
   assert.is(state.partial?.at.index, 10)
 
+  // Both donors have now failed to continue the snapshot, but only node 1 was asked and may replace it.
   partial.stalls = 2
   ensemble.inject(3, 2, chunk)
   assert.is(state.partial?.at.index, 10)
@@ -269,6 +273,7 @@ test('digests that were received before a snapshot do not confirm the restored s
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   const { source } = ensemble.actor(1).state
+  // `source` names the donor's store until the restored state is confirmed (R13.5).
   assert.is(state.source, source)
 
   for (const id of [1, 2]) ensemble.input(id, { type: 'digest', index: 1, digest: 7 })
@@ -295,6 +300,7 @@ test('a very slow joiner does not make its donor keep the log forever', () => {
   for (let i = 0; i < 60; i++) {
     ensemble.submit(1, `word ${i}`)
     ensemble.deliver()
+    // The donor drops its snapshot once the log exceeds twice `retainedBytesMax`. The rest is a margin.
     assert.ok(state.log.bytes <= 1200, `${state.log.bytes} bytes are kept`)
   }
 
@@ -334,6 +340,7 @@ test('the step that completes a snapshot also makes it the current one', () => {
   const { commit, log } = ensemble.actor(3).state
   ensemble.step(3, { type: 'compact', at: { index: commit, chain: log.lastChain } })
 
+  // One step for the received snapshot, and one for the replica's own.
   assert.equal(steps, [true, true])
 })
 

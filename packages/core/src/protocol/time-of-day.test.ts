@@ -260,6 +260,7 @@ testRule(
     nodes.pass(600, (second) => {
       nodes.errorsMs[2] = (second % 2) * hourMs
     })
+    // A voter may send a burst of 5 reports and then one every 10 s, or about 65 in ten minutes (R11.4).
     assert.ok(nodes.reports() <= 66)
 
     nodes.errorsMs[2] = 0
@@ -319,6 +320,7 @@ test("a replica reports once that its node's clock is wrong, and again only if t
     [[], [], [-2]],
   )
 
+  // An error of less than a minute counts as right (R11.10).
   nodes.errorsMs[3] = 30_000
   nodes.pass(20)
   assert.equal(nodes.warnings(3), [])
@@ -341,6 +343,8 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
   const { ensemble } = nodes
   const disks = [1, 2, 3].map((id) => ensemble.crash(id))
+
+  // Restarts a node with a clock error, and returns how each running node classifies its own clock.
   const start = (id: number, errorMs: number): string[] => {
     nodes.errorsMs[id] = errorMs
     ensemble.start(id, { wallOffsetMs: trueTimeMs + errorMs }, disks[id - 1])
@@ -352,6 +356,7 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
   ensemble.pass(2 * hourMs)
   start(1, -hourMs)
 
+  // With only two clocks, the group follows the earlier one, although that is node 1's wrong clock.
   assert.equal(start(2, 0), ['right', 'disputed'])
   assert.match(JSON.stringify(ensemble.actor(2).notices), 'either may be wrong')
   assert.equal(start(3, 0), ['wrong', 'right', 'right'])

@@ -60,6 +60,8 @@ test('setting a wall clock forward or back does not change cluster time', () => 
   }
 })
 
+// Bootstrap and restarts
+
 /** A new group whose nodes 1, 2 and so on have these wall clocks. */
 function groupWithWallClocks(...wallMs: readonly number[]): Ensemble {
   const voters = wallMs.map((_, index) => index + 1)
@@ -262,6 +264,8 @@ test('setting all wall clocks forward before a restart of all members does not c
   assertNear(gainedMs(ensemble, 1), 0)
 })
 
+// Clocks that leap, idle groups and late messages
+
 /** Cluster time of a node's machine. */
 const machineMs = (ensemble: Ensemble, id: number): number =>
   JSON.parse(new TextDecoder().decode(ensemble.actor(id).machine.snapshot())).timeMs
@@ -290,6 +294,7 @@ const withLearner = (protocol?: Protocol): Ensemble =>
 
 /** Lets a participant propose a TICK with a time that is `aheadMs` ahead of its estimate. */
 function proposeAhead(ensemble: Ensemble, from: number, aheadMs: number): void {
+  // 2 ** 42 is the latest time that can be encoded.
   const body = { type: 'tick', timeMs: Math.min(2 ** 42, timeAt(ensemble, from) + aheadMs) } as const
   const { ballot } = ensemble.actor(from).state.epoch
   const message = { type: 'propose', ballot, body, payload: encodeBody(body) } as const
@@ -481,6 +486,8 @@ for (const isCompacted of [false, true]) {
   })
 }
 
+// Clocks that drift or disagree
+
 const dayMs = 24 * hourMs
 
 function write(ensemble: Ensemble, id: number): void {
@@ -510,11 +517,11 @@ function restartWith(
   errorMs: number,
 ): number {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
-  const first = ensemble.crash(3)
+  const node3Disk = ensemble.crash(3)
   ensemble.pass(hourMs)
   install(ensemble, 1, 2)
 
-  const disks = [ensemble.crash(1), ensemble.crash(2), first]
+  const disks = [ensemble.crash(1), ensemble.crash(2), node3Disk]
   ensemble.pass(hourMs)
   for (const id of ids) {
     ensemble.start(id, { wallOffsetMs: startMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
@@ -618,6 +625,7 @@ testRule(
   (protocol) => {
     for (const ids of [participants, [1, 2]]) {
       const pairs = ids.flatMap((drifting) => ids.map((holder) => ({ drifting, holder })))
+      // 8640 ms per day is a drift of 100 ppm.
       for (const driftMs of [-8640, -3000, 8640]) {
         for (const { drifting, holder } of pairs) {
           const ensemble = withLearner(protocol)
@@ -681,6 +689,7 @@ test('slow responses to a PROBE cause no round', () => {
   ensemble.submit(2, 'word')
   ensemble.passSlowly(30_000, ({ type }) => (type === 'probe' || type === 'seen' ? 1500 : 1))
 
+  // Node 2 is still in the first epoch that it adopted.
   assert.equal([ensemble.words(2), ensemble.actor(2).state.adoptions], ['word', 1])
 })
 
@@ -695,6 +704,7 @@ testRule(
 
     for (const id of [2, 3]) ensemble.actor(id).slow = true
     for (const id of participants) passSeconds(ensemble, 1, id)
+    // Only the first of the four commands was appended during the stall.
     assert.is(log.last, last + 1)
 
     ensemble.actor(2).slow = false

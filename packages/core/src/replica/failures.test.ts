@@ -189,6 +189,7 @@ test(
     await setImmediate()
     disk.fail(new Error('The disk is full.'))
     assert.match((await stopped).error.message, /on node 1 has stopped and left: The disk is full/)
+    // The command may have been committed before the replica noticed the failure.
     assert.match(await pending, /StorageFailed unknown|fulfilled/)
 
     await waitUntil(() => second.status.members.length === 2, 'the first replica has left')
@@ -253,6 +254,7 @@ test(
     const error = (await registerTwice().catch((thrown: unknown) => thrown)) as Rejection
     assert.match(error.stack ?? '', /^Rejection: a is taken\n(.|\n)*registerTwice/)
 
+    // The stack also names a caller that does not await the command.
     const forgetToAwait = () => replica.submit.register('a').catch(({ stack }: Error) => `${stack}`)
     const stacks: Promise<unknown>[] = []
     stacks.push(forgetToAwait())
@@ -391,7 +393,8 @@ test('all members of a group use the same `guard` value, regardless of their opt
 
   for (const replica of replicas) {
     assert.is(await failureOf(replica.submit.gamble()), 'CommandFailed unapplied')
-    // `onMembership` adds 100 in each view. On a busy host, there are several views.
+    // `onMembership` adds 100 in each of possibly several views, so a multiple of 100 shows that `gamble`
+    // changed nothing.
     assert.is((await replica.submit.add(0)) % 100, 0)
   }
 
@@ -419,6 +422,7 @@ test('each replica reports errors from timers and onMembership, and continues', 
   await second.close()
   await waitUntil(() => messages.length === 3, 'the first replica has reported the error')
   assert.match(String(messages[2]), /^onMembership: onMembership failed at entry \d+: 1 left/)
+  // The 100 that `onMembership` added before it threw was rolled back.
   assert.is(await first.submit.add(1), value + 1)
 
   await first.close()

@@ -270,6 +270,7 @@ test('the types of inputs, results and state follow from the reducers', () => {
     ]
   }
 
+  // The compiler does the checking, so `typed` is never called.
   assert.type(typed, 'function')
 })
 

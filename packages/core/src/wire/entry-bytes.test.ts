@@ -7,6 +7,10 @@ import { bodies } from './samples.test-support.ts'
 
 const test = suite('encoded log entries')
 
+// The first field of an encoded body is its type code, from 1 to 4 (`typeCodes` in entry-bytes.ts).
+const commandsTypeCode = 2
+const tickTypeCode = 3
+
 for (const [type, body] of Object.entries(bodies)) {
   test(`a ${type} body survives an encoding round trip`, () =>
     assert.equal(decodeBody(encodeBody(body)), body))
@@ -55,15 +59,15 @@ test('command numbers must be positive safe integers', () => {
   for (const wrong of [0, -1, 2 ** 53, 0.5]) {
     assert.throws(() => encodeBody({ ...body, first: wrong }), /must be an integer/)
 
-    const fields = [2, body.origin, body.session, wrong, body.count, body.lowest, body.timeMs]
+    const fields = [commandsTypeCode, body.origin, body.session, wrong, body.count, body.lowest, body.timeMs]
     assert.is(decodeBody(pack(fields, body.commands)), undefined)
   }
 })
 
 test('a time after the year 2109 is rejected', () => {
   const latestMs = 2 ** 42
-  assert.equal(decodeBody(pack([3, latestMs])), { type: 'tick', timeMs: latestMs })
-  assert.is(decodeBody(pack([3, latestMs + 1])), undefined)
+  assert.equal(decodeBody(pack([tickTypeCode, latestMs])), { type: 'tick', timeMs: latestMs })
+  assert.is(decodeBody(pack([tickTypeCode, latestMs + 1])), undefined)
 })
 
 test('an unknown type is rejected', () => {

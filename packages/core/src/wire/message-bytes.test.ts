@@ -70,6 +70,14 @@ test('encoding throws for a number that no peer would accept', () => {
   assert.throws(() => encodeMessage({ ...sender, group: 0.5 }, ack), /from 0 to/)
 })
 
+// Invalid messages. The layout of the header is described in message-bytes.ts.
+
+const magicBytes = 4
+const versionOffset = 8
+const kindOffset = 9
+const groupOffset = 10
+const incarnationOffset = 18
+
 function encodeSample(name: string): Uint8Array {
   return encodeMessage(sender, samples[name] as Message)
 }
@@ -95,29 +103,33 @@ test('bytes shorter than a header, or with other magic bytes, are foreign', () =
   for (let length = 0; length < headerBytes; length++) {
     assert.is(classifyFault(bytes.subarray(0, length)), 'foreign')
   }
-  for (let offset = 0; offset < 4; offset++) {
+  for (let offset = 0; offset < magicBytes; offset++) {
     assert.is(classifyFault(repairChecksum(bytes.with(offset, 0))), 'foreign')
   }
 })
 
 test('every single flipped bit after the magic bytes is detected', () => {
   const bytes = encodeSample('promise')
-  for (let bit = 4 * 8; bit < bytes.length * 8; bit++) {
+  for (let bit = magicBytes * 8; bit < bytes.length * 8; bit++) {
     const offset = bit >>> 3
     assert.is(classifyFault(bytes.with(offset, Number(bytes[offset]) ^ (1 << (bit & 7)))), 'damaged')
   }
 })
 
 test('an unknown version and an unknown kind are reported as such, not as damage', () => {
-  assert.is(classifyFault(repairChecksum(encodeSample('ack').with(8, 2))), 'version')
+  assert.is(classifyFault(repairChecksum(encodeSample('ack').with(versionOffset, 2))), 'version')
+  // The known kinds are 1 to 16.
   for (const kind of [0, 17, 255])
-    assert.is(classifyFault(repairChecksum(encodeSample('ack').with(9, kind))), 'kind')
+    assert.is(classifyFault(repairChecksum(encodeSample('ack').with(kindOffset, kind))), 'kind')
 })
 
 test('a header without incarnation, or with numbers above 53 bits, is damaged', () => {
-  const withoutIncarnation = encodeSample('ack').fill(0, 18, 26)
+  // The incarnation is the last field of the 26-byte header.
+  const withoutIncarnation = encodeSample('ack').fill(0, incarnationOffset, 26)
   assert.is(classifyFault(repairChecksum(withoutIncarnation)), 'damaged')
-  for (const offset of [10, 18])
+
+  // Both numbers are big-endian and have 64 bits, so a 1 in the first byte adds 2 ** 56.
+  for (const offset of [groupOffset, incarnationOffset])
     assert.is(classifyFault(repairChecksum(encodeSample('ack').with(offset, 1))), 'damaged')
 })
 
@@ -168,6 +180,7 @@ test('a message with an invalid value in any field is damaged', () => {
   }
 })
 
+// `name` selects a sample, and `field` is a zero-based position in its format (message-formats.ts).
 const invalidFields: readonly [description: string, name: string, field: number, value: unknown][] = [
   ['a node id beyond 32 bits', 'ack', 0, [1, 2 ** 32, 1]],
   ['a negative node id', 'ack', 0, [1, -1, 1]],
@@ -214,6 +227,8 @@ test('a PROPOSE that contains a VIEW entry is damaged', () => {
 })
 
 test('-0 is decoded as 0, so that equal messages have equal bytes', () => {
+  // Encode 1.5 (3ff8…) as a placeholder, and overwrite it with the bits of -0 (8000…). In MessagePack, 0xcb
+  // marks a 64-bit float.
   const float64 = (bits: string): Buffer => Buffer.from(`cb${bits}`, 'hex')
   const bytes = Buffer.from(replaceField('ack', 1, 1.5))
 
@@ -279,6 +294,7 @@ test('decoding mutated messages never throws, and takes a bounded amount of memo
     if (run % 10_000 === 0) assert.ok(memoryBytes() - before < memoryBytesMax)
   }
 
+  // The mutations must reach every outcome of the decoder.
   for (const [outcome, count] of Object.entries(counts))
     assert.ok(count > runs / 1000, `${outcome}: ${count}`)
 })

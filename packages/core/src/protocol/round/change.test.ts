@@ -75,6 +75,7 @@ test('a change takes two rounds, and the new voter needs no restart', () => {
   )
   assert.is(ensemble.actor(2).state.role, 'voter')
 
+  // Node 2 really votes: nothing is committed without its ack.
   ensemble.actor(2).slow = true
   write(ensemble, 1, 'word')
   assert.is(ensemble.words(1), '')
@@ -234,6 +235,7 @@ testRule(test, forgottenChangeTitle, 'forgotten-voters-not-awaited', (protocol) 
   changeTo(ensemble, 2, [1, 2, 3, 4, 5])
   write(ensemble, 2, 'word')
 
+  // Nodes 2 and 3 restart with empty disks, so only their configuration still names the new voters.
   for (const id of [2, 3]) ensemble.start(id, { voters: majority(1, 2, 3, 4, 5) })
   ensemble.view([1, 2, 3])
   ensemble.pass(5000)
@@ -380,6 +382,7 @@ const scenarios: readonly Scenario[] = [
       voters: [1],
       play(ensemble) {
         runRound(ensemble, [1], [1])
+        // Process 101 runs on node 1, with an empty disk.
         ensemble.start(101, { mayVote: true })
         return 1
       },

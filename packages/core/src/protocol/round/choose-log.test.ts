@@ -109,7 +109,7 @@ function createPromise(
  * `?` and the index. If several are certain, or members show different entries at the highest `commit`,
  * returns `!` and the index.
  */
-function twin(voters: readonly Voter[], participants: readonly boolean[], learner: Voter | null): string {
+function twin(voters: readonly Voter[], isParticipant: readonly boolean[], learner: Voter | null): string {
   const logs = voters.flatMap(({ log }) => log ?? [])
   const all = learner === null ? voters : [...voters, learner]
 
@@ -123,14 +123,14 @@ function twin(voters: readonly Voter[], participants: readonly boolean[], learne
   for (;;) {
     const index = word.length + 1
     const continuing = logs.filter((log) => log.length >= index && log.startsWith(word))
-    const words = [...new Set(continuing.map((log) => log.slice(0, index)))]
-    if (words.length === 0) return word
-    if (words.length === 1) {
-      word = words[0] as string
+    const candidates = [...new Set(continuing.map((log) => log.slice(0, index)))]
+    if (candidates.length === 0) return word
+    if (candidates.length === 1) {
+      word = candidates[0] as string
       continue
     }
 
-    const possible = words.filter((candidate) => mayBeCommitted(candidate, voters, participants))
+    const possible = candidates.filter((candidate) => mayBeCommitted(candidate, voters, isParticipant))
     const certainWords = possible.filter((candidate) =>
       voters.some(({ log, certain }) => log?.startsWith(candidate) && certain >= index),
     )
@@ -141,6 +141,7 @@ function twin(voters: readonly Voter[], participants: readonly boolean[], learne
   }
 }
 
+/** All majorities of three voters, as indexes into the list of voters. */
 const majorities = [
   [0, 1],
   [0, 2],
@@ -149,12 +150,12 @@ const majorities = [
 ]
 
 /** Whether all members of some majority can have acked `word`. */
-function mayBeCommitted(word: string, voters: readonly Voter[], participants: readonly boolean[]): boolean {
+function mayBeCommitted(word: string, voters: readonly Voter[], isParticipant: readonly boolean[]): boolean {
   return majorities.some((majority) => {
     const members = majority.map((i) => voters[i] as Voter)
     const mayHaveAcked = ({ log, possible }: Voter, i: number): boolean =>
       log === null
-        ? participants[majority[i] as number] === true
+        ? isParticipant[majority[i] as number] === true
         : log.startsWith(word) && possible >= word.length
     return members.every(mayHaveAcked)
   })
@@ -163,8 +164,9 @@ function mayBeCommitted(word: string, voters: readonly Voter[], participants: re
 const longest = (logs: readonly string[]): string =>
   [...logs].sort((a, b) => b.length - a.length || (a < b ? -1 : 1))[0] as string
 
-function describe(choice: Choice, words: ReadonlyMap<number, string>): string {
-  if (choice.choice === 'base') return words.get(choice.base.chain) ?? 'a log that nobody has'
+/** Formats a choice in the notation of `twin`. */
+function describe(choice: Choice, logsByChain: ReadonlyMap<number, string>): string {
+  if (choice.choice === 'base') return logsByChain.get(choice.base.chain) ?? 'a log that nobody has'
   return `${choice.choice === 'ambiguous' ? '?' : '!'}${choice.index}`
 }
 
@@ -173,7 +175,7 @@ function classify(description: string): 'ambiguous' | 'broken' | 'logs' {
   return description.startsWith('!') ? 'broken' : 'logs'
 }
 
-const words = new Map(logsUpTo(3).map((log) => [chainFor(log), log] as const))
+const wordsByChain = new Map(logsUpTo(3).map((log) => [chainFor(log), log] as const))
 
 /** With logs of three entries there are 1.6 million cases, which take seconds. */
 const isExhaustive = process.env['QUORATE_TEST_ALL'] === '1'
@@ -186,15 +188,17 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${isEx
   )
   const counts = { logs: 0, ambiguous: 0, broken: 0 }
 
+  // The order of the voters does not matter. States 0 and 1 are `absent` and `blankVoter`, so starting `c` at
+  // 2 ensures that at least one voter has a log.
   for (let a = 0; a < states.length; a++) {
     for (let b = a; b < states.length; b++) {
       for (let c = Math.max(b, 2); c < states.length; c++) {
         const indexes = [a, b, c]
-        const voters = indexes.map((state) => states[state] as Voter)
-        const present = indexes.flatMap((state, i) =>
-          state === 0 ? [] : [promises[i]?.[state] as NodePromise],
+        const voters = indexes.map((stateIndex) => states[stateIndex] as Voter)
+        const present = indexes.flatMap((stateIndex, i) =>
+          stateIndex === 0 ? [] : [promises[i]?.[stateIndex] as NodePromise],
         )
-        const chosen = describe(chooseLog(set, present, present), words)
+        const chosen = describe(chooseLog(set, present, present), wordsByChain)
         const expected = twin(voters, [true, true, true], null)
         if (chosen !== expected) assert.is(chosen, expected, JSON.stringify(voters))
 
@@ -203,10 +207,11 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${isEx
     }
   }
 
-  const expected = isExhaustive
+  // These totals show that all three outcomes occur, and change if the enumeration loses cases.
+  const expectedCounts = isExhaustive
     ? { logs: 1_383_123, ambiguous: 1766, broken: 203_093 }
     : { logs: 20_915, ambiguous: 86, broken: 2421 }
-  assert.equal(counts, expected)
+  assert.equal(counts, expectedCounts)
 })
 
 unlessSample(test)(
@@ -234,7 +239,7 @@ unlessSample(test)(
         for (const learner of learners) {
           const all =
             learner === null ? present : [...present, createPromise(4, learner, participants, 'learner')]
-          const chosen = describe(chooseLog(set, present, all), words)
+          const chosen = describe(chooseLog(set, present, all), wordsByChain)
           const expected = twin(voters, [true, true, false], learner)
           if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
 
@@ -254,10 +259,10 @@ test('a voter that lost its store may have acked anything, just like an absent v
   const voters = [unacked('a'), unacked('bb'), blankVoter, blankVoter, blankVoter]
 
   const present = voters.map((voter, i) => createPromise(i + 1, voter, participants))
-  assert.is(describe(chooseLog(fiveVoters, present, present), words), '?1')
+  assert.is(describe(chooseLog(fiveVoters, present, present), wordsByChain), '?1')
 
   const fewer = present.slice(0, 4)
-  assert.is(describe(chooseLog(fiveVoters, fewer, fewer), words), '?1')
+  assert.is(describe(chooseLog(fiveVoters, fewer, fewer), wordsByChain), '?1')
 })
 
 test('in a joint epoch, an entry may be committed only if a majority of each set could have acked it', () => {
@@ -268,7 +273,7 @@ test('in a joint epoch, an entry may be committed only if a majority of each set
     const present = logs.flatMap((voter, i) =>
       voter ? [createPromise(i + 1, { ...blankVoter, log: voter[0], possible: voter[1] }, participants)] : [],
     )
-    return describe(chooseLog(joint, present, present), words)
+    return describe(chooseLog(joint, present, present), wordsByChain)
   }
 
   assert.is(choose(['bb', 1], ['bb', 1], ['a', 1], ['a', 0], ['a', 0]), 'bb', 'none: the longest log')
@@ -287,7 +292,7 @@ test('only logs of the highest epoch are candidates', () => {
   Object.assign(first.promise, { epoch: { ballot: old, participants } })
 
   const present = [first, second]
-  assert.is(describe(chooseLog(set, present, present), words), 'b')
+  assert.is(describe(chooseLog(set, present, present), wordsByChain), 'b')
 })
 
 // Voters that have lost their store (R2.2, R5.20, R6.2)

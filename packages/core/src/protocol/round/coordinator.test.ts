@@ -15,6 +15,7 @@ test('a member with a late PROMISE joins in one extra round', () => {
 
   ensemble.actor(3).slow = true
   ensemble.view([1, 2, 3])
+  // The collection timeout of 50 ms expires, so the epoch starts without node 3.
   ensemble.pass(60)
 
   ensemble.actor(3).slow = false
@@ -103,6 +104,7 @@ test('a postponed round is cancelled when the coordinator promises a higher ball
   ensemble.actor(3).slow = true
   ensemble.view([1, 2, 3])
 
+  // Node 3 is late twice. The first extra round starts immediately, but the second is postponed (R5.7).
   for (let i = 0; i < 2; i++) {
     ensemble.pass(150)
     // The first time, the PROMISE reaches the disk without the reservation (R5.46).
@@ -184,7 +186,10 @@ test('a PREPARE from a different ring or from outside the view is ignored', () =
 
 // The takeover timeout (R5.5, R5.7)
 
-/** Shortest takeover timeout of node 3 (rank 2), as a multiple of the collection timeout. */
+/**
+ * Shortest takeover timeout of node 3, as a multiple of the collection timeout: `baseCollections`, plus its
+ * rank of 2 times `collectionsPerRank` (takeover.ts).
+ */
 const node3TakeoverFactor = 5 + 2 * 2.5
 
 test('a PREPARE with an absurd collection timeout does not prevent a takeover', () => {

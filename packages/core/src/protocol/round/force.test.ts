@@ -103,46 +103,47 @@ test('a forced round installs nothing until at least one member has responded', 
   assert.not(ensemble.actor(1).state.active)
 })
 
-/** Only nodes 1 and 2 of five remain, and the disk of node `slow` is stalled. */
-function withSlowVoter(slow: number, protocol?: Protocol): Ensemble {
+/** Only nodes 1 and 2 of five remain, and the disk of node `slowId` is stalled. */
+function withSlowVoter(slowId: number, protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3, 4, 5], protocol }, 1, 2, 3, 4, 5)
   ensemble.view([1, 2])
   ensemble.deliver()
   ensemble.takeTranscript()
-  ensemble.actor(slow).slow = true
+  ensemble.actor(slowId).slow = true
   return ensemble
 }
 
-for (const slow of [1, 2]) {
-  for (const logOf of [null, slow]) {
-    const title = `node 1 does not reject a force request because node ${slow} is late (logOf: ${logOf})`
+for (const slowId of [1, 2]) {
+  for (const logOf of [null, slowId]) {
+    const title = `node 1 does not reject a force request because node ${slowId} is late (logOf: ${logOf})`
 
     testRule(test, title, 'late-voter-rejects-force', (protocol) => {
-      const ensemble = withSlowVoter(slow, protocol)
+      const ensemble = withSlowVoter(slowId, protocol)
 
       ensemble.force(1, { missing: [3, 4, 5], logOf })
       ensemble.pass(200)
+      // Node 1 has reported no obstacle such as `no-quorum` or `no-such-log`.
       assert.not.match(`${ensemble.takeTranscript()}`, /1! no-/)
 
-      ensemble.actor(slow).slow = false
-      ensemble.sync(slow)
+      ensemble.actor(slowId).slow = false
+      ensemble.sync(slowId)
       ensemble.deliver()
       for (const id of [1, 2]) assert.ok(ensemble.actor(id).state.active)
     })
   }
 }
 
-for (const [coordinator, slow] of [
+for (const [coordinator, slowId] of [
   [1, 2],
   [2, 1],
 ] as const) {
-  test(`node ${coordinator} rejects a force request within seconds if node ${slow} never responds`, () => {
-    const ensemble = withSlowVoter(slow)
+  test(`node ${coordinator} rejects a force request within seconds if node ${slowId} never responds`, () => {
+    const ensemble = withSlowVoter(slowId)
 
     ensemble.force(coordinator, { missing: [3, 4, 5] })
     ensemble.pass(9000)
 
-    assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slow}`))
+    assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slowId}`))
     assert.is(ensemble.actor(coordinator).state.force, null)
   })
 }
@@ -410,6 +411,7 @@ test('the agreed versions are raised after a forced round if every voter partici
   assert.is(ensemble.actor(2).machine.versions.machine, 2)
 })
 
+// Process 101 is a second process on node 1.
 for (const learner of [4, 101]) {
   test(`a lone learner on node ${learner % 100} cannot force a round if the operator names no new voters`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)

@@ -99,6 +99,7 @@ for (const retainedEntriesMax of [100, 2]) {
 
     const transcript = ensemble.takeTranscript().join('\n')
     assert.is(transcript.includes('1: snapshot'), retainedEntriesMax === 2)
+    // Exactly one INSTALL was sent, so the transfer needed no further round.
     assert.is(transcript.split('1: install').length, 2, transcript)
   })
 }
@@ -164,6 +165,7 @@ testRule(test, blankCoordinatorTitle, 'generations-mixed', (protocol) => {
   ensemble.submit(2, 'forced')
   ensemble.pass(3000)
 
+  // No INSTALL may take its base index from the much longer log of the earlier generation.
   const bases = ensemble.takeTranscript().flatMap((line) => / at (\d+) for /.exec(line)?.[1] ?? [])
   assert.ok(bases.length > 0 && bases.every((base) => Number(base) <= 4), `bases ${bases}`)
   for (const id of [1, 2, 3, 4, 5]) {

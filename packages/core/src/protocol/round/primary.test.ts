@@ -71,12 +71,12 @@ function createPromises(
 function attendance(
   policy: QuorumPolicy,
   nodeids: readonly number[],
-  voters: readonly NodePromise[],
+  promises: readonly NodePromise[],
 ): Attendance {
-  const present = voters.map(({ nodeid }) => nodeid)
+  const present = promises.map(({ nodeid }) => nodeid)
   const set = { nodeids, policy }
-  for (const { promise } of voters) Object.assign(promise, { voters: set })
-  return { set, voters, all: voters, silent: [], groupKnown: false, ring, nodeids: present }
+  for (const { promise } of promises) Object.assign(promise, { voters: set })
+  return { set, voters: promises, all: promises, silent: [], groupKnown: false, ring, nodeids: present }
 }
 
 test('policy majority: a view is primary exactly when R5.20 says so', () => {
@@ -84,8 +84,8 @@ test('policy majority: a view is primary exactly when R5.20 says so', () => {
   const participants = nodeids.map(participant)
 
   for (const list of allLists(presences, 3)) {
-    const voters = list.flatMap((presence, i) => createPromises(i + 1, presence, participants))
-    const { primary } = evaluateView(attendance('majority', nodeids, voters))
+    const promises = list.flatMap((presence, i) => createPromises(i + 1, presence, participants))
+    const { primary } = evaluateView(attendance('majority', nodeids, promises))
 
     const areAllPresent = !list.includes('absent')
     const hasEpoch = list.includes('newest') || list.includes('older')
@@ -100,8 +100,8 @@ test('a new group needs all voters, a response from every member, and no sign of
   for (const list of allLists<Presence>(['absent', 'blank'], 3)) {
     for (const silent of [[], [4]]) {
       for (const groupKnown of [false, true]) {
-        const voters = list.flatMap((presence, i) => createPromises(i + 1, presence, []))
-        const verdict = evaluateView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
+        const promises = list.flatMap((presence, i) => createPromises(i + 1, presence, []))
+        const verdict = evaluateView({ ...attendance('majority', [1, 2, 3], promises), silent, groupKnown })
 
         const expected = !list.includes('absent') && silent.length === 0 && !groupKnown
         assert.is(
@@ -138,6 +138,7 @@ function allFacts(): VoterFacts[] {
     })),
   )
 
+  // An absent voter sends no PROMISE, so one combination of its flags is enough.
   const isAbsent = ({ presence }: VoterFacts): boolean => presence === 'absent'
   return [...states.filter((state) => !isAbsent(state)), ...states.filter(isAbsent).slice(0, 1)]
 }
@@ -161,8 +162,8 @@ function promisesFromFacts(
 /**
  * Applies R5.21 literally to two voters that the newest epoch lists. Returns whether their view is primary.
  */
-function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
-  const present = pair.filter(({ presence }) => presence !== 'absent')
+function isPrimaryPair(bothVoters: readonly VoterFacts[]): boolean {
+  const present = bothVoters.filter(({ presence }) => presence !== 'absent')
   if (!present.every(({ quorate, ofThisRing }) => quorate && ofThisRing)) return false
 
   const withEpoch = present.filter(({ presence }) => presence === 'newest' || presence === 'older')
@@ -182,22 +183,26 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
 
   for (const first of states) {
     for (const second of states) {
-      const pair = [first, second]
-      const voters = pair.flatMap((facts, i) => promisesFromFacts(i + 1, facts, participants))
-      if (voters.length === 0) continue
+      const bothVoters = [first, second]
+      const promises = bothVoters.flatMap((facts, i) => promisesFromFacts(i + 1, facts, participants))
+      if (promises.length === 0) continue
 
-      const { primary } = evaluateView(attendance('votequorum', [1, 2], voters))
-      const expected = isPrimaryPair(pair) ? 'yes' : 'no'
-      if (primary !== expected) assert.is(primary, expected, JSON.stringify(pair))
+      const { primary } = evaluateView(attendance('votequorum', [1, 2], promises))
+      const expected = isPrimaryPair(bothVoters) ? 'yes' : 'no'
+      if (primary !== expected) assert.is(primary, expected, JSON.stringify(bothVoters))
     }
   }
 })
 
 test('policy votequorum: only a restored backup waits for every voter node of its ring', () => {
-  const evaluate = (participants: readonly Participant[], nodeids: readonly number[]): string =>
-    evaluateView({ ...attendance('votequorum', [1, 2], createPromises(1, 'newest', participants)), nodeids })
-      .primary
+  const evaluate = (participants: readonly Participant[], ringNodeids: readonly number[]): string =>
+    evaluateView({
+      ...attendance('votequorum', [1, 2], createPromises(1, 'newest', participants)),
+      nodeids: ringNodeids,
+    }).primary
 
+  // Only node 1 responds. An epoch without participants marks a restored backup, which is not primary in the
+  // last case because node 2 is in the ring.
   assert.equal(
     [evaluate([participant(1)], [1, 2]), evaluate([], [1]), evaluate([], [1, 2])],
     ['yes', 'yes', 'no'],
@@ -429,7 +434,8 @@ testRule(
 
     isolateNode1(ensemble)
 
-    // Each of the three steps took a second.
+    // Repeat the original report, which is now 3 s old: `fence`, `reunite` and `isolateNode1` each let a
+    // second pass.
     fence(ensemble, 1, 2, 3000)
 
     assert.not(isPrimary(ensemble, 1))

@@ -108,6 +108,7 @@ for (const [abandoned, live, fault] of [
     write(ensemble, live, 'more')
 
     expectNodes(ensemble, { [live]: 'both live more', [abandoned]: 'both abandoned (siblings)' })
+    // The conflict has not interrupted the live side with new epochs.
     assert.is(ensemble.actor(live).state.adoptions, adoptions)
     for (const id of [1, 2]) {
       assert.equal(findConflict(ensemble.actor(id).state), { reason: 'siblings', sides: [[1], [2]] })

@@ -76,6 +76,7 @@ test('a member reserves more ballots when it runs out', () => {
     ensemble.deliver()
   }
 
+  // A reservation covers 100 ballots, so node 3 runs out once in 150 views.
   assert.is(missed, 1)
 })
 
@@ -110,6 +111,7 @@ testRule(
   (protocol) => {
     const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
     const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
+    // Node 3's PROMISEs arrive a second late, and its other messages are lost.
     ensemble.lose = (to, from, message) => {
       if (from === 3 && message.type === 'promise') delayed.push({ dueMs: ensemble.now + 1000, to, message })
       return from === 3
@@ -137,6 +139,7 @@ test('a member that is always a little late can become a voter, even after it ha
   const delayed: { readonly dueMs: number; readonly to: number; readonly message: Message }[] = []
   ensemble.lose = (to, from, message) => {
     const isLate = from === 3 && message.type === 'promise'
+    // 90 ms is a little more than the initial collection timeout of 50 ms.
     if (isLate) delayed.push({ dueMs: ensemble.now + 90, to, message })
     return isLate
   }
@@ -164,6 +167,7 @@ testRule(test, 'a pause defers a takeover, but only once', 'pauses-ignored', (pr
   ensemble.view(all)
 
   for (const takeovers of [0, 1]) {
+    // The clock jumps without any timer firing, which is how a process experiences a pause.
     ensemble.now += 3000
     ensemble.input(3, { type: 'time' })
     assert.is(count(ensemble.takeTranscript(), '3: prepare'), takeovers)

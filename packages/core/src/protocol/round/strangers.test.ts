@@ -119,6 +119,7 @@ test('a stranger among blank voters neither starts a group nor stops any replica
   }
 
   const rounds = ensemble.transcript.filter((line) => line.includes('prepare')).length
+  // At most one round per 100 ms.
   assert.ok(rounds <= 10_000 / 100, `${rounds} rounds in 10 s`)
 })
 
@@ -173,6 +174,7 @@ test('an INSTALL of another group does not stop a replica that it lists', () => 
 test('two processes that claim the same vote do not count, and start no rounds', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
 
+  // Process 102 is a second process on node 2.
   ensemble.start(102)
   ensemble.view([1, 2, 102, 3])
   ensemble.pass(60_000)
@@ -420,10 +422,10 @@ test('a forced group that never started does not replace one that did', () => {
 
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
-  const { obstacle } = ensemble.actor(1)
+  const { obstacle: obstacleAfterFirstRound } = ensemble.actor(1)
   ensemble.pass(5000)
   assert.is(ensemble.words(1), 'kept')
-  assert.is(obstacle, 'none')
+  assert.is(obstacleAfterFirstRound, 'none')
 })
 
 test('a learner keeps its state when it meets a forced group that never started', () => {

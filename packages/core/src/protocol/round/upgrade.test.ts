@@ -10,6 +10,8 @@ const test = suite('upgrade')
 const all = [1, 2, 3]
 const mapActors = <T>(ensemble: Ensemble, select: (actor: ReturnType<Ensemble['actor']>) => T): T[] =>
   all.map((id) => select(ensemble.actor(id)))
+
+// `versions` and `trials` return one number per node: its machine version, and how many trials it has run.
 const versions = (ensemble: Ensemble) => mapActors(ensemble, ({ machine }) => machine.versions.machine)
 const trials = (ensemble: Ensemble) => mapActors(ensemble, (actor) => actor.trials)
 const installs = (ensemble: Ensemble) => ensemble.takeTranscript().filter((line) => line.includes('install'))
@@ -133,6 +135,7 @@ test('new views repeat a failed trial only after ten times its duration', () => 
   ensemble.submit(1, unmigratable)
   ensemble.deliver()
 
+  // The trial on node 1 fails after one second.
   upgradeLast(ensemble)
   ensemble.actor(1).hangsInTrial = true
   ensemble.deliverUntil(({ type }) => type === 'tried')
@@ -140,12 +143,13 @@ test('new views repeat a failed trial only after ten times its duration', () => 
   Object.assign(ensemble.actor(1), { hung: false, hangsInTrial: false })
   ensemble.input(1, { type: 'trial', index: ensemble.actor(1).machine.index, version: 1, hasFailed: true })
 
-  for (const count of [1, 2]) {
+  // The view after 6 s is too early for a second trial, but the view after 12 s is not.
+  for (const trialCount of [1, 2]) {
     ensemble.pass(6000)
     ensemble.view(all)
     ensemble.deliver()
 
-    assert.equal(trials(ensemble), [count, count, count])
+    assert.equal(trials(ensemble), [trialCount, trialCount, trialCount])
   }
 })
 
@@ -190,6 +194,8 @@ test('no round starts while a majority is still in its trial', () => {
   assert.is(count(ensemble.takeTranscript(), '1: prepare'), 1)
 })
 
+// Holds. In the model machine, the word `hold` blocks upgrades until the word `release` follows.
+
 function submit(ensemble: Ensemble, word: string): void {
   ensemble.submit(2, word)
   ensemble.pass(60_000)
@@ -227,6 +233,7 @@ test('a held group accepts an old build, and upgrades once the hold is released'
   upgradeLast(ensemble)
   ensemble.pass(60_000)
   submit(ensemble, 'release')
+  // One INSTALL each for the restart of node 3, the trial and the switch.
   assert.equal([versions(ensemble), installs(ensemble).length], [[2, 2, 2], 3])
 })
 
@@ -262,6 +269,8 @@ test('a hold also pins the protocol version', () => {
   submit(ensemble, 'release')
   assert.equal(protocols(), [2, 2, 2])
 })
+
+// Builds that have the same version but different command names
 
 const refund = "command 'refund'"
 const addsRefund = { added: [refund], removed: [] }

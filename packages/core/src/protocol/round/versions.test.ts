@@ -155,6 +155,7 @@ test('a VIEW entry raises the version of a joiner that has just received a snaps
 test('a new epoch takes the versions agreed at its base, not those at the end of a longer log', () => {
   const ensemble = startGroup([1, 1], [1, 2], [1, 2])
   const { self, log } = ensemble.actor(3).state
+  // This log has one uncommitted entry, with the arbitrary chain 4711, which raises the machine version to 2.
   const promise = {
     commit: 1,
     chains: [log.lastChain, 4711],
@@ -203,7 +204,8 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
   const { ballot } = realPromise
   const { role, storeId, group, voters, epoch, commit } = ensemble.actor(2).state
 
-  // A forged PROMISE, such as another process on node 2 could send.
+  // A forged PROMISE, such as another process on node 2 could send. It claims an agreed version that node 3
+  // cannot run, so node 3 considers itself left out.
   const fields = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
   const agreed = { protocol: 1, machine: 9, names: [] }
   ensemble.inject(3, 2, { type: 'promise', ballot, ...fields, agreed } as unknown as PromiseMessage)
@@ -212,6 +214,7 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
   ensemble.deliver()
   assert.ok(ensemble.actor(3).state.active)
 
+  // Node 3 misses a PROPOSE, and can only recover by asking for a round.
   ensemble.lose = (to, _, { type }) => to === 3 && type === 'propose'
   ensemble.submit(1, 'word')
   ensemble.deliver(1)

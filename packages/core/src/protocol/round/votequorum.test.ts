@@ -280,6 +280,7 @@ test("a returning voter's clock counts towards the time of day", () => {
   const ensemble = pair()
 
   maintainNode2(ensemble)
+  // Node 1's clock is 30 days ahead, so only the clock of node 2 can keep the time of day right.
   ensemble.start(1, { wallOffsetMs: 30 * 86_400_000 }, ensemble.crash(1))
   meet(ensemble, [1, 2])
 

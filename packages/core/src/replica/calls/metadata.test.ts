@@ -68,6 +68,7 @@ test(
     const { metadata } = await cluster.open(1)
     const fill = (key: string) => failureOf(metadata.update(key, () => 'x'.repeat(500_000)))
 
+    // Eight of these records fit into the limit of 4 MiB.
     for (const key of 'abcdefgh') assert.is(await fill(key), 'fulfilled')
     assert.is(await fill('i'), 'MetadataFull unapplied')
 

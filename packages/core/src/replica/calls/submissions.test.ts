@@ -54,6 +54,7 @@ test(
     assert.is(replica.status.pending.commands, 1)
 
     cluster.network.release(1)
+    // The total includes the 1 from the command that timed out.
     assert.is(await replica.submit.add(2), 3)
     assert.is(replica.status.pending.commands, 0)
   }),
@@ -131,10 +132,10 @@ test(
       5,
     ]
 
-    for (const call of invalidOptions) {
-      assert.throws(() => replica.with(call as never), isBadOption)
-      assert.is(await failureOf(replica.read(() => 1, call as never)), 'BadOption unapplied')
-      assert.is(await failureOf(replica.ready(call as never)), 'BadOption unapplied')
+    for (const options of invalidOptions) {
+      assert.throws(() => replica.with(options as never), isBadOption)
+      assert.is(await failureOf(replica.read(() => 1, options as never)), 'BadOption unapplied')
+      assert.is(await failureOf(replica.ready(options as never)), 'BadOption unapplied')
     }
 
     assert.is(await replica.with({ deadlineMs: Number.POSITIVE_INFINITY }).submit.add(1), 1)
@@ -194,6 +195,7 @@ test(
 
     const fourth = replica.submit.add(4)
     cluster.network.heal()
+    // The running totals of 2, 3 and 4. The expired command was never applied.
     assert.equal(await Promise.all([...responses.slice(1), fourth]), [2, 5, 9])
   }),
 )
@@ -318,6 +320,7 @@ test('waiting commands are admitted in order as others complete', () => {
   for (const name of ['a', 'b', 'c', 'd']) void submit(name, 10)
   assert.equal(sent, ['a', 'b'])
 
+  // Requests 1 and 2 (`a` and `b`) get the command numbers from 1, by which `respond` refers to them.
   submissions.markSent(1, [1, 2])
   respond(1)
   assert.equal(sent, ['a', 'b', 'c'])
@@ -352,6 +355,8 @@ test('a command above openBytesMax is admitted when no other is open', () => {
   assert.equal(sent, ['large', 'small'])
   assert.equal(submissions.pending, { commands: 1, waiting: 0, bytes: encodeCommand('small', 'x').length })
 })
+
+// `onAbort`
 
 test('onAbort calls each listener once, except those that were removed', () => {
   const { signal, abort } = createAborter()

@@ -109,6 +109,7 @@ test('the second member waits as long as the first one makes progress', () => {
   member.update()
   equal([...waits], [before])
 
+  // The first member completes 50 timers, which restarts the timeout of the second.
   missing.splice(0, 50)
   member.update()
   is(waits.size, 1)
@@ -137,6 +138,7 @@ test('a restarted replica does not cancel a timer before it has a quorum, becaus
   await Promise.all(replicas.map((replica) => replica.close()))
   const restarted = await open(1, disk.open())
 
+  // A cancellation would show up as a pending command.
   equal(restarted.status.pending.commands, 0)
 
   await restarted.close()

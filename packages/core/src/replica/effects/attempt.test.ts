@@ -49,7 +49,8 @@ test('a handler that resumes after a process pause immediately sees that it was 
       context.signal.throwIfAborted()
       assert.ok(context.lease.expiresAtNs() > process.hrtime.bigint())
 
-      // There is still time to kill child processes, but not to start new work.
+      // Simulate a pause after which only `windDownMs` is left: enough to kill child processes, but not to
+      // start new work.
       leftMs = 2000
       assert.ok(context.signal.aborted)
       assert.ok(context.lease.expiresAtNs() > process.hrtime.bigint())
@@ -71,6 +72,8 @@ test('a pause of the process while `expiresAtNs` runs does not extend the lease'
     return 3000
   }
 
+  // The handler returns whether the lease expires at most 3 s after `leaseLeftMs` was called. That holds only
+  // if `expiresAtNs` reads the clock before that call.
   const attempt = startAttempt(
     (_, { lease }) => lease.expiresAtNs() <= checkedAtNs + 3_000_000_000n,
     leaseLeftMs,

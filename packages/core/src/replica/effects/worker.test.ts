@@ -73,7 +73,8 @@ test('a new lease of a process does not extend an attempt that was lost with the
   await Promise.resolve()
   ok(captured.lease.expiresAtNs() > 0n)
 
-  // The state changes, but the worker is not notified yet.
+  // The lease expires and the effect is assigned again with a second token, but the worker is not notified
+  // yet.
   effects.endLeases(leaseMs)
   assign(leaseMs)
   is(token, 2)
@@ -113,6 +114,7 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
 
     worker.add(work)
 
+    // The worker must either renew the lease now, with an offer, or set a second timer to do so later.
     ok(offers > 0 || timers > 1, `nothing follows a check at ${startMs} ms`)
   }
 })

@@ -24,6 +24,9 @@ let workMs = 0
 const clock = { ...systemClock, stopwatchMs: () => workMs }
 const count = 200
 
+/** Cost of each function call in a burst, on the fake stopwatch. */
+const callCostMs = 25
+
 const initial = () => ({ done: 0, rows: new Table<number>() })
 
 function work(state: ReturnType<typeof initial>, costMs: number): number {
@@ -80,7 +83,7 @@ async function open(options: Partial<ReplicaOptions<typeof machine>> = {}, opene
 }
 
 const times = <T>(call: () => T): T[] => Array.from({ length: count }, call)
-const burst = (replica: CostlyReplica) => Promise.all(times(() => replica.submit.work(25)))
+const burst = (replica: CostlyReplica) => Promise.all(times(() => replica.submit.work(callCostMs)))
 
 /** Checks that `act` never blocks the event loop for long. Calls `onTurn` on each turn. */
 async function assertResponsive<T>(act: () => Promise<T>, onTurn = (): void => {}): Promise<T> {
@@ -97,7 +100,7 @@ async function assertResponsive<T>(act: () => Promise<T>, onTurn = (): void => {
     onTurn()
   }
 
-  assert.ok(workMs - startMs >= count * 25, 'the work was done')
+  assert.ok(workMs - startMs >= count * callCostMs, 'the work was done')
   assert.ok(longestMs <= 300, `one turn took ${longestMs} ms`)
 
   return result
@@ -126,9 +129,9 @@ const bursts: Record<string, (replica: CostlyReplica) => Promise<unknown>> = {
     return burst(replica)
   },
   'rejections, which repeat the commands before them': (replica) =>
-    Promise.allSettled([burst(replica), ...times(() => replica.submit.reject(25))]),
-  timers: (replica) => replica.submit.schedule(25),
-  'ended effects': (replica) => replica.submit.stopEffects(25),
+    Promise.allSettled([burst(replica), ...times(() => replica.submit.reject(callCostMs))]),
+  timers: (replica) => replica.submit.schedule(callCostMs),
+  'ended effects': (replica) => replica.submit.stopEffects(callCostMs),
 }
 
 for (const [name, start] of Object.entries(bursts)) {
@@ -143,6 +146,7 @@ for (const [name, start] of Object.entries(bursts)) {
       const pending = [...replica.admin.timers(), ...replica.admin.effects()].length
       const view = [state.done, state.rows.size, pending, replica.admin.inspect(0).digest]
 
+      // Nothing that a reader can see may change while the applied index stays the same.
       assert.equal(view, seen.get(status.applied) ?? view)
       seen.set(status.applied, view)
     }
@@ -151,6 +155,7 @@ for (const [name, start] of Object.entries(bursts)) {
     const finished = waitUntil(() => replica.state.done === count, 'the end of the burst')
     await assertResponsive(() => Promise.all([start(replica), finished]), checkConsistency)
 
+    // The same work must not block a replica that catches up, or one that replays its log.
     await using joiner = await assertResponsive(() => open({ transport: network.node(2), role: 'learner' }))
     assert.is(joiner.state.done, count)
 
@@ -190,6 +195,7 @@ test('a linearizable read waits for the paused entry, and the history has each c
 
 test('a pause does not index or hash the pending timers and effects again', async () => {
   await using replica = await open()
+  // `inspect` takes a digest, so everything from this first burst is hashed before the spies start.
   await burst(replica)
   replica.admin.inspect(0)
 
@@ -242,6 +248,7 @@ test('a group loses nothing if its network splits and heals during a burst', asy
   await laterResults[1]
   network.heal()
 
+  // Every command of the four bursts has a distinct result.
   assert.is(new Set((await Promise.all([results, ...laterResults])).flat()).size, 4 * count)
   for (const replica of replicas) assert.is(await replica.read(({ done }) => done), 4 * count)
   assert.ok(replicas.every(({ status }) => status.divergences === 0))

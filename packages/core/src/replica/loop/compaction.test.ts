@@ -8,20 +8,24 @@ import { Compaction } from './compaction.ts'
 const test = suite('compaction')
 
 const mebibyte = 2 ** 20
+const snapshotIndex = 1
+const machineVersion = 1
+const nowMs = 0
 
+// The log may grow to a quarter of the last snapshot or to `logBytesMax` (2 MiB), whichever is larger.
 for (const [snapshotMib, logMib] of [
   [0, 2],
   [8, 2],
   [20, 5],
 ] as const) {
   test(`after a snapshot of ${snapshotMib} MiB, the next one is due once the log exceeds ${logMib} MiB`, () => {
-    const compaction = new Compaction(1, snapshotMib * mebibyte, 1, 0)
-    const isDue = () => compaction.isDue(defaultReplicaLimits, defaultReplicaTimeouts, 0, 1)
+    const compaction = new Compaction(snapshotIndex, snapshotMib * mebibyte, machineVersion, nowMs)
+    const isDue = () => compaction.isDue(defaultReplicaLimits, defaultReplicaTimeouts, nowMs, machineVersion)
 
-    compaction.recordApplied(logMib * mebibyte, 1)
+    compaction.recordApplied(logMib * mebibyte, machineVersion)
     assert.not(isDue())
 
-    compaction.recordApplied(1, 1)
+    compaction.recordApplied(1, machineVersion)
     assert.ok(isDue())
   })
 }

@@ -121,12 +121,14 @@ for (const nodeIndex of [0, 1, 2] as const) {
       await waitUntil(() => hasRecovered(node), 'the replica is up to date again')
       assert.is(replica.state.value, 10)
 
+      // The wrong value, 11, is gone from the history as well.
       const values = [...replica.history.entries()].map(({ state }) => state.value)
       assert.is(values.includes(10) && !values.includes(11), true)
       assert.is(replica.status.divergences, 1)
       assert.equal(published.filter((name) => name === 'diverged').length, 1)
       assert.is(disk.archives.length, 1)
 
+      // The node votes again: with another node closed, a commit needs its ack.
       const [other] = nodes.filter((candidate) => candidate !== node) as [Node]
       await other.replica.close()
       await waitUntil(() => replica.status.members.length === 2, 'two members are left')
@@ -229,6 +231,7 @@ test(
     await nodes[0].replica.submit.add(5)
     assert.is(await node.replica.read((state) => state.value), 15)
     assert.is(hadState, false)
+    // The subscriber goes straight from the wrong value to the right one, without seeing the initial state.
     assert.equal(changes.at(0), [11, 10])
 
     await node.replica.close()
@@ -264,6 +267,7 @@ test('if a replica starts over and gets a shorter log through `force`, it still 
       ]),
     )
 
+    // Node 5 computes 52 instead of 51.
     Object.assign(last.outside, { skew: 1, times: 1 })
     await second.replica.submit.add(1)
 
@@ -318,6 +322,7 @@ test(
 
     const value = await replica.read((state) => state.value)
     assert.ok(value >= 10 + 1000 * applied && value <= 10 + 1000 * 100)
+    // The pending read saw the repaired state, which is based on 10 and not on the skewed 11.
     assert.is((await reads) % 1000, 10)
     assert.is(nodes[0].replica.state.value, value)
   }),

@@ -32,6 +32,7 @@ async function assertDivergenceDetected(open = openReplica): Promise<void> {
     open({ machine: account(sign), group: 'account', transport: network.node(nodeid), voters, clock })
   await using first = await start(1, 1)
   await using _second = await start(2, 1)
+  // Node 3 subtracts each amount that the others add.
   await using changed = await start(3, -1)
 
   const divergedIndexes: number[] = []

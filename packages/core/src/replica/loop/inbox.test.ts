@@ -39,6 +39,7 @@ test('a full inbox resumes the loop immediately', () => {
   inbox.receive(message)
   assert.is(handled.length, 0)
 
+  // Together, the two messages exceed the inbox's `bytesMax`.
   inbox.receive(message)
   assert.is(handled.length, 2)
 })

@@ -120,6 +120,7 @@ class Mutator {
     const message = speaksForItself ? inTheNameOf(original, self) : original
     const bytes =
       choose(4) > 0 ? changeField(message, choose) : oneOf(choose, byteMutations)(message, choose, received)
+    // The checksum takes bytes 4 to 7, so a shorter message has none to repair.
     channel.send(bytes.length < 8 ? bytes : repairChecksum(bytes))
   }
 }
@@ -250,6 +251,7 @@ test('the outbox keeps only the latest PREPARE, PROMISE, REFUSE, ACK, PROBE, SEE
 
   makeRoom(9)
 
+  // The PROPOSE, followed by the last message of each of the seven types.
   const last = 9999 % 256
   assert.equal(sent, [1, ...Array.from({ length: 7 }, () => last)])
 })

@@ -122,6 +122,7 @@ test(
 
     for (let round = 0; round < 20; round++) {
       const replica = await open(cluster, disk, { limits: { logBytesMax: 200, retainedEntriesMax: 1 } })
+      // Vary the number of commands, so that the crashes hit different stages of a snapshot.
       const count = 3 + ((round * 7) % 17)
       await add(replica, count)
       value += count
@@ -141,6 +142,7 @@ test(
     const disk = new MemoryDisk()
     const replica = await open(cluster, disk, { timeouts: { snapshotMs: 20 } })
 
+    // This loop is the check: it ends only if new snapshots keep being stored.
     const snapshots = new Set<number | undefined>()
     while (snapshots.size < 3) {
       await replica.submit.add(1)
@@ -374,6 +376,8 @@ test('encoding a capture yields to the event loop after each chunk', () =>
     assert.ok(turns >= chunks.length - 1, `${turns} turns for ${chunks.length} chunks`)
   }))
 
+// `ChunkBuffers`
+
 const chunk = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes)
 
 test('chunks are copied into shared buffers', () => {
@@ -399,6 +403,7 @@ for (const [fate, dispose] of [
 
     const after = [memory.keep(chunk(5, 6)), memory.keep(chunk(7, 8)), memory.keep(chunk(9))]
     equal(after, [chunk(5, 6), chunk(7, 8), chunk(9)])
+    // Two bytes fit into the old buffer of three bytes, but not into the buffer of one byte.
     is(after[0]?.buffer, before[0]?.buffer)
     is(after[1]?.buffer === before[1]?.buffer, false)
   })

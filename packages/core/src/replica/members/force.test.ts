@@ -107,6 +107,7 @@ test(
     await waitUntil(() => replicas.every(({ status }) => isPrimaryWith(status, [1])), 'all are back')
     warningChannel.unsubscribe(onWarning)
 
+    // First `hasState` at the time of the warning, then a single notification with the final value.
     assert.equal(seen, [false, 21])
   }),
 )

@@ -27,6 +27,8 @@ const view = {
   quorate: null,
 } as const
 const ballot = { number: 1, nodeid: 2, incarnation: 5 as Incarnation }
+
+// The epoch's base is 10, so its first entry has index 11.
 const adopted = { notice: 'adopted', ballot, base: 10 } as const
 const left = { notice: 'left', ballot } as const
 const catchingUp = { notice: 'catching-up', from: 1, to: 10, bytes: 100 } as const
@@ -56,6 +58,7 @@ function setUp() {
       published.push(name)
       if (name === 'current') current.push(event)
     },
+    // These two callbacks are not events, which is why their labels are in parentheses.
     onQuorumLost: () => published.push('(reads fail)'),
     onPrimary: () => published.push('(ready)'),
   })

@@ -126,6 +126,7 @@ test('a replica that was between two epochs at the switch reports it, too', asyn
 test('without migrate, a new build serves immediately, using the schemas and commands of the running version', async () => {
   await using group = await halfUpgraded(older, newer)
   const { replica } = group
+  // The version is 0 until the replica learns which one the group runs.
   assert.is(replica.version, 0)
 
   const early = replica.submit.add()
@@ -142,12 +143,14 @@ test('without migrate, a new build serves immediately, using the schemas and com
     [1, { value: 1 }, 1],
   )
 
+  // After the switch, the input of `add` defaults to 100 instead of 1.
   assert.is(await group.finish(() => replica.submit.add()), 101)
   assert.is(await replica.submit.double(), 202)
 
   const inputs = [...replica.history.entries()].flatMap(({ records }) =>
     records.filter(({ name }) => name === 'add'),
   )
+  // The history lists the newest entry first.
   assert.equal(
     inputs.map(({ input }) => input),
     [100, 1],
@@ -271,6 +274,8 @@ test('across a migrate, each version is served only while the group runs it', as
   assert.throws(() => [...replica.history.entries(last + 1)][0]?.state, hasCode('VersionTooOld'))
   assert.match(JSON.stringify([...replica.history.entries()]), '"state"')
 
+  // The subscriptions that started without a state report the migration, and then the new key. `subscribe`
+  // records [size, previous size], with the first size twice, and `changes` records [key, previous value].
   assert.equal(late, [
     [1, 1],
     ['old', undefined],
@@ -316,6 +321,7 @@ test('across a migrate, a whileLeading callback runs only on the state of its ow
   await group.finish(() => {})
   await waitUntil(() => terms.length === 3, 'the new version leads')
   assert.equal(terms, ['old leads 4', 'old stops', 'new leads old,4'])
+  // Each version has led with its own token.
   assert.is(tokens.size, 2)
 })
 
@@ -438,6 +444,7 @@ for (const hasDisk of [false, true]) {
     const [upgraded] = replicas as [(typeof replicas)[0]]
     await waitUntil(() => upgraded.status.versions.machine === 3, 'all run version 3')
 
+    // One command at the start, and one after each of the six restarts.
     assert.is(await upgraded.read(({ value }) => value), 7)
 
     await Promise.all(replicas.map((replica) => replica.close()))
@@ -503,7 +510,8 @@ test('a rolling upgrade migrates once on each replica, and no command comes betw
   await first.previous.submit.add(1)
   assert.is(migrations, 0)
 
-  // This command is submitted when a trial has seen a state that can be migrated.
+  // Submit this command during the trial. If it were applied before the switch, the value would be negative,
+  // and the state could no longer be migrated.
   const late = second.once('busy').then(() => describeRejection(second.previous.submit.add(-10)))
   const third = await open(picky, 3)
   assert.match(await late, /^VersionTooNew, unapplied/)

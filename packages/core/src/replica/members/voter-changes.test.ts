@@ -43,6 +43,7 @@ test(
       const [plan] = await Promise.all([first.admin.changeVoters({ add: [2] }), second.submit.add(1)])
       assert.equal(plan, { from: [1], to: [1, 2], waitingFor: [] })
       assert.is(await second.submit.add(1), 2)
+      // First the joint set of old and new voters, then the final set, with no `no-quorum` in between.
       assert.equal(events, [
         [[1], [1, 2]],
         [[1, 2], undefined],
@@ -145,6 +146,7 @@ test(
       release()
       await waitUntil(() => first.status.upToDate.length === 2, 'node 2 has caught up')
       await second.submit.add(1)
+      // The change that timed out stays cancelled, although node 2 is now ready.
       assert.equal(first.status.voters, { nodeids: [1], policy: 'majority' })
 
       await first.admin.changeVoters({ add: [2] })
@@ -237,7 +239,8 @@ test(
       )
     }
 
-    // A majority that hangs is still in the view.
+    // Voters that hang are still in the view, so force must accept them as missing if the rest is no
+    // majority.
     first.admin.force({ missing: [2, 3], voters: [1] })
     await waitUntil(() => votersAt(first).length === 1, 'the order is carried out')
   }),

@@ -98,6 +98,7 @@ test('openReplica closes the storage if an option is invalid', async () => {
     assert.is(await opening.catch(({ code }) => code), 'BadOption')
   }
 
+  // This throws if the last storage was left open.
   await disk.open().close()
 })
 
@@ -126,9 +127,9 @@ for (const method of ['configuredNodes', 'nodeid', 'join'] as const) {
 }
 
 test('a join that succeeds after the signal has fired is undone', async () => {
-  const members: number[] = []
+  const memberCounts: number[] = []
   const listener = (event: TransportEvent): void => {
-    if (event.type === 'view') members.push(event.members.length)
+    if (event.type === 'view') memberCounts.push(event.members.length)
   }
   const witness = await network.node(2).join('g', listener)
   let resumeJoin = (): void => {}
@@ -146,7 +147,10 @@ test('a join that succeeds after the signal has fired is undone', async () => {
   assert.is(await openAndAbort((abort) => ({ join: join(abort) })), 'Aborted')
 
   resumeJoin()
-  await waitUntil(() => members.includes(2) && members.at(-1) === 1, 'the process has joined and left')
+  await waitUntil(
+    () => memberCounts.includes(2) && memberCounts.at(-1) === 1,
+    'the process has joined and left',
+  )
   await witness.close()
 })
 
@@ -205,6 +209,7 @@ test(
     const stopped = first.once('stopped')
     const { self } = first.status
 
+    // Returning with the same id is harmless.
     tapped.listener({ type: 'down', error: new Error('the daemon has died') })
     tapped.listener({ type: 'up', self })
     assert.is(first.status.ended, null)

@@ -103,6 +103,7 @@ const invalidCases: readonly [description: string, options: UntypedOptions, mess
     { timeouts: { collectionMs: 1, collectionMsMax: 5 } },
     /collectionMsMax must be at least 100 \(got 5\)/,
   ],
+  // 16777216 (16 MiB) is the default of `openBytesMax`, and 65536 that of `backlogEntriesMax`.
   [
     'a queuedBytesMax below openBytesMax',
     { limits: { queuedBytesMax: 1000 } },
@@ -135,6 +136,7 @@ for (const [description, options, message] of invalidCases) {
     assert.is((error as QuorateError).code, 'BadOption')
     assert.match(String(error), message)
 
+    // This would hang if the failed call still held the node's vote.
     await (await openReplica(validOptions)).close()
   })
 }
@@ -304,6 +306,7 @@ test('after the node list is edited, a replica keeps its voters and warns once, 
   await restarted.submit.add(1)
   assert.equal(restarted.status.voters.nodeids, [1])
 
+  // A new view does not repeat the warning.
   network.partition([[1], [2]])
   await waitUntil(() => restarted.status.members.length === 1, 'node 1 is alone')
   await restarted.submit.add(1)
@@ -372,14 +375,14 @@ test(
   'a new group has at most `votersMax` voters, waits for all listed nodes, and does not warn about the others',
   onCluster(
     async (cluster) => {
-      const open = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
-      const [first] = await Promise.all([open(1), open(2)])
+      const openNode = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
+      const [first] = await Promise.all([openNode(1), openNode(2)])
       const warnings = recordVoterWarnings(first)
 
       await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
       assert.is(first.status.primary, false)
 
-      const last = await open(3)
+      const last = await openNode(3)
       await Promise.all([first.submit.add(1), last.submit.add(1)])
       assert.equal([last.status.role, last.status.voters.nodeids, warnings], ['standby', [1, 2], []])
       assert.match(await rejection(cluster.open(3, { votersMax: 0 })), /votersMax must be/)

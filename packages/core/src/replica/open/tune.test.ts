@@ -31,6 +31,7 @@ test(
     replica.admin.tune({ limits: { batchCommandsMax: 2 } })
     assert.is(await countEntriesForTenCommands(replica), 5)
 
+    // `undefined` restores the default.
     replica.admin.tune({ limits: { batchCommandsMax: undefined } })
     assert.is(await countEntriesForTenCommands(replica), 1)
   }),
@@ -48,6 +49,7 @@ test(
     replica.admin.tune({ limits: { openCommandsMax: 4 } })
     assert.is(replica.status.pending.waiting, 1)
 
+    // Lowering the limit does not take back commands that were already admitted.
     replica.admin.tune({ limits: { openCommandsMax: 1 } })
     assert.is(replica.status.pending.waiting, 1)
 
@@ -112,6 +114,7 @@ test(
 
     assert.equal(published, [
       [['limits.batchCommandsMax', 'timeouts.tickMs'], 7, 200],
+      // 512 is the default.
       [['limits.batchCommandsMax'], 512, 200],
     ])
     assert.is(replica.admin.bounds.timeouts.tickMs, 200)
@@ -143,6 +146,7 @@ const invalidCases: readonly [description: string, changes: unknown, message: Re
   [
     'a queuedBytesMax below openBytesMax',
     { limits: { queuedBytesMax: 1 } },
+    // 16777216 (16 MiB) is the default of `openBytesMax`.
     /queuedBytesMax must be at least 16777216 \(got 1\)/,
   ],
   [

@@ -128,12 +128,14 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
 
   const next = second.line()
   first.child.kill('SIGSTOP')
+  // A waiting process retries every 200 ms, so this allows for several attempts.
   assert.is(await Promise.race([next, sleep(600, 'still waits')]), 'still waits')
 
   first.child.kill('SIGKILL')
   assert.is(await next, 'holds')
 
   second.child.kill('SIGKILL')
+  // Wait for both processes, unless they have already exited.
   await Promise.all(
     [first, second].map(({ child }) => child.exitCode ?? child.signalCode ?? once(child, 'exit')),
   )
@@ -142,8 +144,8 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
 test('the socket has the same address on all versions of Node', async () => {
   const held = await systemVoteLock.take({ group: `${group}-address`, nodeid: 1 }, { waiting() {} })
 
-  // The kernel shows each NUL as `@`. Some versions accept only the first, and others add more to a shorter
-  // name.
+  // Some versions of Node pad a short name with NULs, and others accept only the leading NUL, so the lock
+  // fills all 108 bytes of the address with spaces. The kernel shows the leading NUL as `@`.
   const address = `@quorate-vote/${group}-address/1`.padEnd(108)
 
   assert.ok(readFileSync('/proc/net/unix', 'latin1').includes(` ${address}\n`))

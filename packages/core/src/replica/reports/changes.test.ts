@@ -68,6 +68,7 @@ async function withReplicas(
   }
 }
 
+/** Formats a change as `key before after`, with `-` for a missing value. */
 const formatChange = ({ key, before, after }: TableChange<{ readonly count: number }>): string =>
   `${key} ${before?.count ?? '-'} ${after?.count ?? '-'}`
 
@@ -174,6 +175,7 @@ test('a replica that diverged and starts over reports only the table entries tha
 
       const diverged = third.once('diverged')
       const current = third.once('current')
+      // A new epoch makes the replicas compare their digests.
       network.reform([1, 2, 3])
       await diverged
       await current

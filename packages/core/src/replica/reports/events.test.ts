@@ -52,7 +52,8 @@ test(
     await replica.once('quorum')
     await waitUntil(() => published.at(-1) === 'quorum', 'all is published')
 
-    // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again.
+    // On a slow host, the first rounds after the heal may fail, so that `no-quorum` is published again. Keep
+    // only the first one, and drop each view that repeats the previous view.
     const deduplicated = published.filter((event, index) =>
       event.startsWith('view')
         ? event !== lastView(published.slice(0, index))
@@ -140,6 +141,7 @@ test(
     for (let i = 0; i < 4; i++) await replica.submit.add(i)
     await replica.read(() => {})
 
+    // The value goes through 0, 1, 3 and 6, and its parity changes at 1 and at 6.
     assert.equal(received, [1, 6])
   }),
 )
@@ -201,6 +203,7 @@ test(
       assert.equal(await stream.next(), { done: true, value: undefined })
     }
 
+    // Streams that are opened later still work, even with two pending reads.
     for (const stream of [replica.events(), replica.events()]) {
       const reads = [stream.next(), stream.next()]
       for (const name of ['x', 'y']) await replica.submit.register(`${name}${replica.state.names.length}`)

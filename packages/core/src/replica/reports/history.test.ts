@@ -30,6 +30,7 @@ function checkStates({ history, state }: CounterReplica): number {
   return value
 }
 
+/** Adds 1, 2 and so on up to `count`, each in its own entry. */
 const add = async (replica: CounterReplica, count: number): Promise<void> => {
   for (let amount = 1; amount <= count; amount++) await replica.submit.add(amount)
 }
@@ -73,6 +74,7 @@ test(
     is(third?.history.first, snapshot)
 
     await third?.submit.add(7)
+    // The commands before the snapshot add up to 15 + 465.
     ok(checkStates(third as CounterReplica) > 400, 'the first state is that of the snapshot')
     is(checkStates(first as CounterReplica), 0)
   }),
@@ -121,6 +123,7 @@ test(
       })
     })
 
+    // The first entry is delivered immediately. The other ten pile up until the reader is released.
     await add(replica, 11)
     release()
     await waitUntil(() => batches.length === 2, 'the second batch')

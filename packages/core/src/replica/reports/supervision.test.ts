@@ -235,6 +235,7 @@ test('the first check that fails is reported, and the next check comes later tha
   assert.equal(published, [{ ...source, error }])
   assert.equal(node.watch.slowConsumers, [])
 
+  // A failed check forgets the slow consumers, so the same process is reported again.
   await node.check(1, 2, 3)
   assert.is(node.warnings.length, 2)
 
@@ -311,6 +312,7 @@ test('each process is tracked separately, and forgotten when it exits', async ()
 test('the warning names the process and its queue, and says what to do', async () => {
   const node = new WatchedNode()
 
+  // `queuedMax` is 1000, so the last check finds 1234 messages.
   await node.check(1, 2, 234)
 
   const [{ notice, text, ...rest }] = node.warnings as [SlowConsumer]

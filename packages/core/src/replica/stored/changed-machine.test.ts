@@ -158,6 +158,7 @@ test('acceptHistory accepts the change that the error names, and no other', asyn
   )
   await expectMachineChanged(group.open(1, withHigherPrice, { acceptHistory: acceptHistory + 1 }))
 
+  // The option is needed only once. The new reducer replays the three purchases as two seats at 120 each.
   for (const options of [{ acceptHistory }, {}]) {
     await using replica = await group.open(1, withHigherPrice, options)
     assert.is(await replica.read(({ cash }) => cash), 240)
@@ -191,6 +192,7 @@ test('empty nodes get the accepted history, even if a snapshot has results of th
   chosen.admin.force({})
   await Promise.all(reopened.map((replica) => replica.ready()))
 
+  // Three seats at 100 from the snapshot, and one that was replayed at 120.
   assert.equal(
     await Promise.all(reopened.map((replica) => replica.read(({ cash }) => cash))),
     [420, 420, 420],
@@ -214,6 +216,7 @@ test('a digest in the format of another release does not keep a replica from ope
 
   await (await group.sellThree())[0].close()
   await changeStoredDigest(group.disk(1), { format: digestFormat + 1, digest: 1 })
+  // The stored digest is wrong, so this would fail if it were compared.
   await using replica = await group.open(1, shop)
 
   assert.is(replica.state.cash, 300)
@@ -263,6 +266,7 @@ for (const [machine, difference] of changes) {
       [
         asPart(shop),
         asPart(machine),
+        // In a part, the names have a prefix: `shop.` for an index, and `shop/` for everything else.
         difference.replaceAll(" '", difference.includes('index') ? " 'shop." : " 'shop/"),
       ],
     ] as const) {

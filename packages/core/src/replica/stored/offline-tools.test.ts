@@ -64,6 +64,7 @@ test('two groups from the same stored data have different ids', () => {
 })
 
 test('a new group has higher ballots than the old group', () => {
+  // The old group promised ballot 8, and a new group skips 2 ** 20 numbers (`ballotGap`).
   assert.ok(newGroup(stored).record.promised.number > 8 + 1_000_000)
 })
 

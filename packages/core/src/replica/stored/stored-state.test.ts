@@ -176,11 +176,13 @@ test('replayed entries count towards the next snapshot, and their events are not
   const disk = await usedDisk(30)
 
   await using replica = await open(disk, createTransport())
+  // Each of the 30 entries takes more than 10 bytes.
   assert.ok((replica.status.stored?.logBytes ?? 0) > 30 * 10)
 
   await replica.ready()
   const events = replica.events()
   await replica.submit.add(9)
+  // The first event is the new total of 30 + 9, and not one from the replay.
   assert.equal((await events.next()).value?.event, 39)
 })
 
@@ -298,7 +300,7 @@ for (const [description, identity, expected] of wrongReplicas) {
 const owner = { group: 'versions', nodeid: 1, machine: 'counter' }
 const voters = { nodeids: [1], policy: 'majority' } as const
 
-function viewEntry(protocol: number, machine: number): Entry {
+function viewEntry(protocolVersion: number, machineVersion: number): Entry {
   const { ballot } = emptyRecord.epoch
   const body: ViewBody = {
     type: 'view',
@@ -311,7 +313,7 @@ function viewEntry(protocol: number, machine: number): Entry {
     timeMs: 0,
     clocks: [],
     guard: true,
-    versions: { protocol, machine, names: listNames(counter) },
+    versions: { protocol: protocolVersion, machine: machineVersion, names: listNames(counter) },
   }
 
   const payload = encodeBody(body)
@@ -346,6 +348,7 @@ async function resultOfOpeningAfter(...writes: StorageWrite[]): Promise<string> 
 }
 
 test('openReplica accepts supported versions and an empty log', async () => {
+  // On success, the result is the group's name.
   assert.is(await resultOfOpening(viewEntry(1, 1)), 'versions')
   assert.is(await resultOfOpening(), 'versions')
 })
@@ -377,6 +380,7 @@ test('openReplica rejects a newer protocol version in the snapshot', async () =>
 })
 
 test('openReplica rejects an uncommitted entry of an unknown type', async () => {
+  // The first field is the type code, and no entry type has the code 9.
   const payload = pack([9, 1])
   const view = viewEntry(1, 1)
   const unknown = new StoredEntry(payload, chainAfter(view.chain, payload))
