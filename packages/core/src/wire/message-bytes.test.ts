@@ -180,33 +180,49 @@ test('a message with an invalid value in any field is damaged', () => {
   }
 })
 
-// `name` selects a sample, and `field` is a zero-based position in its format (message-formats.ts).
-const invalidFields: readonly [description: string, name: string, field: number, value: unknown][] = [
-  ['a node id beyond 32 bits', 'ack', 0, [1, 2 ** 32, 1]],
-  ['a negative node id', 'ack', 0, [1, -1, 1]],
-  ['an index above 2^52', 'ack', 1, 2 ** 52 + 1],
-  ['a ring number that is not a bigint', 'prepare', 1, [1, 5]],
-  ['a negative ring number', 'prepare', 1, [1, -5n]],
-  ['a group id of 0', 'prepare', 3, [0, [0, 0, 0]]],
-  ['no voters', 'prepare', 4, [[], 0, null]],
-  ['voters in descending order', 'prepare', 4, [[2, 1], 0, null]],
-  ['a voter named twice', 'prepare', 4, [[1, 1], 0, null]],
-  ['an unknown quorum policy', 'prepare', 4, [[1], 2, null]],
-  ['new voters that are not ascending', 'prepare', 4, [[1], 0, [2, 1]]],
-  ['an unknown role', 'promise', 1, 3],
-  ['a flag that is a number', 'promise', 3, 0],
-  ['a fenced process without incarnation', 'promise', 9, [0]],
-  ['no chain', 'promise', 13, []],
-  ['a lowest version above the highest', 'promise', 16, [2, 1]],
-  ['an unknown reason', 'refuse', 2, 7],
-  ['a reason that is a fraction', 'refuse', 2, 0.5],
-  ['an entry that is longer than the message', 'entries', 3, [2 ** 53 - 1]],
-  ['an empty entry', 'entries-none', 3, [0]],
-]
+interface InvalidField {
+  /** The name of a sample, and a zero-based position in its format (message-formats.ts). */
+  readonly at: readonly [sample: string, field: number]
 
-for (const [description, name, field, value] of invalidFields) {
+  readonly invalid: unknown
+
+  /**
+   * A similar value that must be accepted, which proves that the case hits the field and rule that it means.
+   */
+  readonly valid: unknown
+}
+
+const invalidFields: Readonly<Record<string, InvalidField>> = {
+  'a node id beyond 32 bits': { at: ['ack', 0], invalid: [1, 2 ** 32, 1], valid: [1, 2 ** 32 - 1, 1] },
+  'a negative node id': { at: ['ack', 0], invalid: [1, -1, 1], valid: [1, 1, 1] },
+  'an index above 2^52': { at: ['ack', 1], invalid: 2 ** 52 + 1, valid: 2 ** 52 },
+  'a ring number that is not a bigint': { at: ['prepare', 1], invalid: [1, 5], valid: [1, 5n] },
+  'a negative ring number': { at: ['prepare', 1], invalid: [1, -5n], valid: [1, 5n] },
+  'a group id of 0': { at: ['prepare', 3], invalid: [0, [0, 0, 0], []], valid: [1, [0, 0, 0], []] },
+  'no voters': { at: ['prepare', 4], invalid: [[], 0, null], valid: [[1], 0, null] },
+  'voters in descending order': { at: ['prepare', 4], invalid: [[2, 1], 0, null], valid: [[1, 2], 0, null] },
+  'a voter named twice': { at: ['prepare', 4], invalid: [[1, 1], 0, null], valid: [[1, 2], 0, null] },
+  'an unknown quorum policy': { at: ['prepare', 4], invalid: [[1], 2, null], valid: [[1], 1, null] },
+  'new voters in descending order': {
+    at: ['prepare', 4],
+    invalid: [[1], 0, [2, 1]],
+    valid: [[1], 0, [1, 2]],
+  },
+  'an unknown role': { at: ['promise', 1], invalid: 3, valid: 2 },
+  'a flag that is a number': { at: ['promise', 3], invalid: 0, valid: false },
+  'a fenced id beyond 32 bits': { at: ['promise', 10], invalid: [2 ** 32], valid: [1] },
+  'no chain': { at: ['promise', 14], invalid: [], valid: [1] },
+  'a lowest version above the highest': { at: ['promise', 17], invalid: [2, 1], valid: [1, 2] },
+  'an unknown reason': { at: ['refuse', 2], invalid: 7, valid: 1 },
+  'a reason that is a fraction': { at: ['refuse', 2], invalid: 0.5, valid: 0 },
+  'an entry that is longer than the message': { at: ['entries-none', 3], invalid: [2 ** 53 - 1], valid: [] },
+  'an empty entry': { at: ['entries-none', 3], invalid: [0], valid: [] },
+}
+
+for (const [description, { at, invalid, valid }] of Object.entries(invalidFields)) {
   test(`a message with ${description} is damaged`, () => {
-    assert.is(classifyFault(replaceField(name, field, value)), 'damaged')
+    assert.is(classifyFault(replaceField(...at, valid)), 'none')
+    assert.is(classifyFault(replaceField(...at, invalid)), 'damaged')
   })
 }
 
