@@ -92,6 +92,8 @@ test('the reported changes lead from the value that was read to the newest value
   const changes = values.slice(1).map((after, i) => change(values[i], after))
   const steps = changes.map((update) => ['k', unwrap(update.oldValue), unwrap(update.value)])
 
+  // The entries that were read include the first `readCount` changes, but only `receivedCount` of these were
+  // notified before the read.
   for (let readCount = 0; readCount < values.length; readCount++) {
     for (let receivedCount = 0; receivedCount <= readCount; receivedCount++) {
       const known = new KnownEntries()
@@ -100,14 +102,16 @@ test('the reported changes lead from the value that was read to the newest value
       known.setEntries(values[readCount] === undefined ? [] : [entry('k', values[readCount] as number)])
       known.flush()
 
-      const first = unwrap(known.entries[0])
+      const initialValue = unwrap(known.entries[0])
       const reported = recordAndFlush(known, changes.slice(receivedCount))
       equal(
         reported,
         steps.slice(steps.length - reported.length),
         `${readCount} changes read, ${receivedCount} received`,
       )
-      equal(reported.length === 0 ? 4 : steps[steps.length - reported.length]?.[1], first)
+      // The first report starts from the initial value. Without a report, that value must already be the
+      // newest one, 4.
+      equal(reported.length === 0 ? 4 : steps[steps.length - reported.length]?.[1], initialValue)
     }
   }
 })
@@ -171,6 +175,8 @@ test('a value has changed if its type or its content differs', () => {
   }
 })
 
+// UnreadChanges. Its argument is the number of unread sets above which it joins them.
+
 function changeSet(
   key: string,
   before?: number,
@@ -180,6 +186,7 @@ function changeSet(
   return { cause, differences: [{ key, value: value(after), oldValue: value(before) }] }
 }
 
+/** Returns the cause, followed by 'KEY OLD NEW' for each difference. A missing value reads 'undefined'. */
 const summarizeSet = (changes: CmapChanges | undefined): unknown =>
   changes && [
     changes.cause,
@@ -262,10 +269,10 @@ test('`end` completes the iteration for all readers, and drops unread changes', 
 })
 
 test('an error is thrown by one call to `next`, after which the iterator is done', async () => {
-  for (const early of [true, false]) {
+  for (const isAlreadyWaiting of [true, false]) {
     const unread = new UnreadChanges(5)
     const reader = unread.read()
-    const first = early ? reader.next() : undefined
+    const first = isAlreadyWaiting ? reader.next() : undefined
 
     unread.end(new Error('failed'))
 

@@ -8,7 +8,7 @@ import { choiceFrom } from './seeded-random.test-support.ts'
 test('items keep their positions, whatever is removed before and after them', () => {
   const choose = choiceFrom(1)
 
-  // Each item is its own position.
+  // Positions start at 7, and each item equals its own position.
   const queue = new Fifo<number>(7)
   let start = 7
   let end = 7

@@ -112,6 +112,7 @@ test('C code calls the first handler of a callback type, and later handlers are 
     compare,
   )
 
+  // Sorting two items of four bytes takes one comparison.
   libc.native('qsort')(new Uint32Array(2), 2, 4, compare)
   is(calls, 1)
 })
@@ -129,6 +130,8 @@ test('two copies of this package can be loaded in one process', async () => {
     library.callback('f_t', () => {})
   }
 })
+
+// Parsing prototypes
 
 test('a prototype is parsed into its name, result and argument types', () => {
   equal(parsePrototype('cs_error_t cpg_leave (cpg_handle_t handle, const struct cpg_name *group)'), {

@@ -55,6 +55,7 @@ test('if the first connection fails, `open` fails and does not try again', async
 
   is(await failing.reconnector.open().catch(({ code }) => code), 'CS_ERR_LIBRARY')
 
+  // A retry would come after 100 ms.
   await sleep(200)
   equal(failing.events, [])
 })

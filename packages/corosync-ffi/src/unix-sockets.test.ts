@@ -9,12 +9,14 @@ import { equal, is, throws } from 'uvu/assert'
 import { encodeUnixAddress, sendUnixDatagram, unixListener } from './unix-sockets.ts'
 
 test('a path address ends with a NUL, and an abstract address starts with one', () => {
+  // The first two bytes are the address family. 47 is '/', and 120 is 'x'.
   equal([...encodeUnixAddress('/x')].slice(2), [47, 120, 0])
   equal([...encodeUnixAddress('@x')].slice(2), [0, 120])
 })
 
 test('a name that is too long is rejected', () => {
   throws(() => encodeUnixAddress(`/${'x'.repeat(107)}`), /has 108 bytes, and at most 107/)
+  // The longest name fills `struct sockaddr_un`: 2 bytes for the family, and 108 for the path.
   is(encodeUnixAddress(`@${'x'.repeat(107)}`).length, 110)
 })
 

@@ -39,6 +39,8 @@ test('the header lengths match their constants', () => {
 })
 
 test('the format is fixed, since members of different builds exchange messages', () => {
+  // 'Q', 'c', the format version and the kind. A fragment adds its number, index and count, each a
+  // little-endian uint32.
   equal([...wholeHeader], [0x51, 0x63, 1, 0])
   is(Buffer.from(encodeFragmentHeader(0x01020304, 5, 6)).toString('hex'), '51630101040302010500000006000000')
 })
@@ -63,6 +65,7 @@ test('a fragment is decoded, even if its numbers use all 32 bits', () => {
 })
 
 test('a pack has a fixed format and may contain empty messages', () => {
+  // The header with kind 2, and then each message after its length.
   is(pack('ab', '').toString('hex'), '51630102020000006162' + '00000000')
 
   const frame = decodeFrame(pack('hello', '', 'x'))
@@ -84,6 +87,7 @@ test('a pack is rejected unless its messages fill it exactly', () => {
   }
 
   const overlong = pack('hello')
+  // Overwrites the length of the first message, which follows the 4-byte header.
   overlong.writeUInt32LE(2 ** 32 - 1, 4)
   is(decodeFrame(overlong), undefined)
 })
@@ -138,6 +142,9 @@ test('decoding random bytes neither throws nor reads beyond their end', () => {
     if (frame?.type === 'whole') ok(frame.bytes.length <= bytes.length - wholeHeaderBytes)
   }
 })
+
+// Reassembly. Its argument is the maximum size of a message, and `add` returns `undefined` until a message is
+// complete.
 
 const ann: Member = { nodeid: 1, pid: 10 }
 const bob: Member = { nodeid: 2, pid: 10 }
@@ -275,6 +282,8 @@ test('a message of too many tiny fragments is dropped', () => {
     peakBytes = Math.max(peakBytes, reassembly.bytes)
   }
 
+  // Each fragment has one byte. A message may have one fragment per 4,096 bytes of the size limit, plus 64,
+  // which is about 310 here.
   ok(peakBytes < 400, `${peakBytes} parts were held`)
   is(reassembly.bytes, 0)
 })

@@ -191,6 +191,7 @@ test('a channel that is closing does not report room for new messages', async ()
   const channel = await CpgChannel.join('g', options, ({ type }) => void reported.push(type))
 
   await turn()
+  // Fill the send queue.
   while (channel.send(new Uint8Array(90)));
   const closed = channel.close()
   cpg.hasRoom = true
@@ -223,6 +224,7 @@ test('closing a channel during a rejoin frees all handles, even if the daemon th
     }
   })
 
+  // The first expulsion makes the channel rejoin, which triggers `afterView`.
   cpg.expel()
   await closed
   await waitUntil(() => openHandles === 0)

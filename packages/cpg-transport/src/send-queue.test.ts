@@ -173,6 +173,9 @@ test('thousands of waiting messages are sent in order', () => {
   equal(daemon.accepted, messages)
 })
 
+// Long messages. `handleOwnFragment` reports that a fragment was delivered back to its sender, and its second
+// argument says whether that completed the message.
+
 test('a long message is sent in as few fragments as possible', () => {
   const daemon = new Daemon()
   is(daemon.send(long), true)
@@ -296,7 +299,7 @@ test('a member that skipped the interrupting view in a gap delivers a restarted 
   equal(receive(daemon.fragments.slice(longFragments.length)), [])
 })
 
-/** A pack has room for two messages of 2 bytes. */
+/** A pack has room for two messages of 2 bytes, because its header and each message's length take 4 bytes. */
 const packing = { packBytesMax: 16, atomicBytesMax: 24 }
 
 test('small messages wait for the flush and are sent together', () => {

@@ -38,6 +38,7 @@ test('a group name has 1 to 127 bytes without NUL', () => {
 test('decoding a group name never reads beyond the structure', () => {
   const name = encodeName('abc')
 
+  // Overwrites the length field. The structure has room for 128 bytes of text.
   new Uint32Array(name.buffer)[0] = 2 ** 31
 
   is(readName(addressOf(name)).length, 128)
@@ -63,6 +64,7 @@ test('an empty address list reads no memory', () => {
 })
 
 test('the address list has room for 128 members', () => {
+  // Each member takes three words: node id, process id and reason.
   is(allocateAddressList().length, 128 * 3)
 })
 
@@ -70,6 +72,7 @@ test('model number, callbacks and flags are at the offsets of `cpg_model_v1_data
   const data = new DataView(encodeModelV1([0x11n, 0x22n, 0x33n], 1).buffer)
 
   is(data.byteLength, 40)
+  // CPG_MODEL_V1 and padding, followed by three function pointers and the flags.
   equal([data.getUint32(0, true), data.getUint32(4, true)], [1, 0])
   equal(
     [8, 16, 24].map((offset) => data.getBigUint64(offset, true)),
@@ -84,6 +87,7 @@ test('a member from `cpg_iteration_next` is decoded as group, node id and proces
   is(words.byteLength, 140)
 
   new Uint8Array(words.buffer).set(encodeName('demo'))
+  // The name takes the first 33 words.
   words[33] = 7
   words[34] = 4711
   equal(decodeDescription(words), { group: 'demo', nodeid: 7, pid: 4711 })

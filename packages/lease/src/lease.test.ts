@@ -26,6 +26,7 @@ for (const [name, assertExpired] of Object.entries(expiryChecks)) {
       let events = 0
 
       signal.addEventListener('abort', () => events++)
+      // The signal fires once only `graceMs`, here 1,000 ms, is left.
       time.leftMs = 1_001
       equal([signal.aborted, signal.reason, signal.throwIfAborted()], [false, undefined, undefined])
 
@@ -37,6 +38,8 @@ for (const [name, assertExpired] of Object.entries(expiryChecks)) {
 }
 
 test('the signal fires automatically when the last renewal runs out', async () => {
+  // The signal fires `graceMs` before the expiry: after 20 ms at first, and after 60 ms once the lease is
+  // extended.
   const lease = new RenewableLease(fromNow(600_020), { graceMs: 600_000, reason })
 
   lease.extend(fromNow(600_060))

@@ -99,6 +99,7 @@ test('a flipped bit in any sector in use is reported as damage', async ({ folder
     for (let sector = 0; sector < bytes.length; sector += sectorBytes) {
       if (zeros.equals(bytes.subarray(sector, sector + sectorBytes))) continue
 
+      // A stride of 37 bytes puts the flip at a different position in successive sectors.
       const offset = Math.min(bytes.length - 1, sector + (((sector / sectorBytes) * 37) % sectorBytes))
       flipBit(file, offset)
 

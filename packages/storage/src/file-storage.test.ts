@@ -122,6 +122,7 @@ test('a write can be larger than a segment', async ({ folder: { path } }) => {
   await written(storage, { append: [entry(large.chain, 2)] })
   await storage.close()
 
+  // The second entry has no padding, and a plain tick takes 7 bytes.
   assert.equal(
     (await contentOf(path))?.entries.map(({ payload }) => payload.length),
     [1.5 * segmentBytes, 7],

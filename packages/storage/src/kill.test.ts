@@ -46,6 +46,7 @@ async function writeUntilKilled(
 
   assert.is(signal, 'SIGKILL')
 
+  // Uses the last complete line, because the kill may have cut off the output.
   return Number(/(\d+)\n[^\n]*$/.exec(printed)?.[1] ?? 0)
 }
 
@@ -77,11 +78,12 @@ for (let firstKill = 0; firstKill < kills; firstKill += killsPerDirectory) {
     const twin = new Twin(seed)
 
     try {
-      let before = 0
+      let previousCount = 0
       const end = Math.min(firstKill + killsPerDirectory, kills)
 
       // Continues until the storage has more than 50 writes. On a slow host, this takes more kills.
-      for (let kill = firstKill; kill < end || before <= 50; kill++) {
+      for (let kill = firstKill; kill < end || previousCount <= 50; kill++) {
+        // Spreads the kills over 20 to 169 ms of writing.
         const ms = 20 + ((kill * 37) % 150)
         const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
         const count = await verifyContents(folder.path, twin)
@@ -92,9 +94,9 @@ for (let firstKill = 0; firstKill < kills; firstKill += killsPerDirectory) {
           count >= lastWithRecord(seed, confirmed),
           `${confirmed} writes were confirmed, but only ${count} are on disk`,
         )
-        assert.ok(count >= before)
+        assert.ok(count >= previousCount)
 
-        before = count
+        previousCount = count
       }
     } finally {
       folder.remove()

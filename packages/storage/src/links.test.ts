@@ -102,11 +102,12 @@ test('a link that replaces the lock socket does not make its target writable', a
 
 const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log('The tests that run as another user are skipped. They need root.')
-const asRoot = isRoot ? test : test.skip
+const rootTest = isRoot ? test : test.skip
+const nobody = 65_534
 
-asRoot("root cannot restore into another user's folder", async ({ folder: { path } }) => {
+rootTest("root cannot restore into another user's folder", async ({ folder: { path } }) => {
   mkdirSync(path)
-  chownSync(path, 65_534, 65_534)
+  chownSync(path, nobody, nobody)
 
   for (const target of [path, join(path, 'a/b')]) {
     const error = await restore({} as Stored, target, {}).catch((error: Error) => error)

@@ -319,6 +319,7 @@ containerTest(
 const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log('The tests that run as another user are skipped. They need root.')
 const rootTest = isRoot ? test : test.skip
+const nobody = 65_534
 
 /** Opens the storage in a process of the user `nobody`, and returns what it prints. */
 function openAsNobody(path: string): string {
@@ -336,7 +337,8 @@ rootTest("another user's files are not reported as damage", async ({ folder: { p
     ['storage/0000000002.log', /^StorageFailed: .*EACCES/],
     ['lock', /^StorageFailed: .*EACCES/],
   ] as const) {
-    for (const file of files) chownSync(join(path, file), 65_534, 65_534)
+    for (const file of files) chownSync(join(path, file), nobody, nobody)
+    // Only this one belongs to root.
     chownSync(join(path, name), 0, 0)
     assert.match(openAsNobody(path), pattern, name)
   }
@@ -344,7 +346,7 @@ rootTest("another user's files are not reported as damage", async ({ folder: { p
 
 rootTest('a directory that this user cannot write to is rejected', ({ folder: { path } }) => {
   mkdirSync(path)
-  chownSync(path, 65_534, 65_534)
+  chownSync(path, nobody, nobody)
   chmodSync(path, 0o500)
 
   assert.match(openAsNobody(path), /^BadOption: .*cannot be read and written by user 65534 \(EACCES/)

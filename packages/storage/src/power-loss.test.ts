@@ -116,6 +116,7 @@ unlessSample(test)(
       const events = await recordDisk(folder, before, past, async () => (await openStorage({ path })).close())
 
       for (let length = past.length; length <= events.length; length++) {
+        // The first four rules keep or lose each change as a whole.
         for (const rule of survivalRules.slice(0, 4)) {
           writeDisk(folder, afterPowerLoss(before, events.slice(0, length), rule))
           const storage = await openStorage({ path })

@@ -78,6 +78,7 @@ test('a reader returns what the storage contains, with its archives, and changes
   await reader.close()
   assert.equal(captureFiles(path), before)
   assert.equal(contents, await contentOf(path))
+  // There is exactly one archive, with the first three entries.
   assert.equal([archive?.entries.length, another], [3, undefined])
 })
 

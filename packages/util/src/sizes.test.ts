@@ -14,6 +14,7 @@ test('units with an i are powers of 1024, and the others are powers of 1000', ()
   }
 
   for (const [text, bytes] of Object.entries(sizes)) is(parseSize(text), bytes, text)
+  // The second argument is the unit of a bare number, and does not affect a size that has its own unit.
   equal([parseSize('2', 1024), parseSize('2B', 1024)], [2048, 2])
 })
 

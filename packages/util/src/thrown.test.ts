@@ -24,6 +24,7 @@ const reasons: readonly (readonly [thrown: unknown, reason: string])[] = [
 for (const [thrown, reason] of reasons) {
   test(`a thrown value has the reason: ${reason}`, () => {
     is(reasonOf(thrown), reason)
+    // A stack trace lists causes separately, so only the end of the reason is sure to appear in it.
     match(stackOf(thrown), reason.slice(-9))
   })
 }

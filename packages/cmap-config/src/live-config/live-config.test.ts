@@ -159,6 +159,7 @@ test('opening fails with advice if the schema has no JSON Schema', async () => {
     schema: { '~standard': { version, vendor, validate } },
   })
 
+  // A rejection becomes a string with the error's name and message.
   assert.match(await opening.then(String, String), /^TypeError.*Standard JSON Schema/)
 })
 
@@ -274,6 +275,7 @@ test('a slow schema does not replace a newer value with an older one', async () 
   config.on('change', ({ value }) => sizes.push(value.size))
   for (const size of [1, 2, 3]) map.change({ 'service.size': size })
   await waitUntil(() => config.value.size === 3)
+  // Wait out the slowest validation, in case its result is still to come.
   await sleep(40)
 
   assert.equal(sizes, [1, 2, 3])

@@ -43,10 +43,10 @@ test('a duration or size with an unknown unit is rejected with examples of valid
 
   const { reasons } = await read(schema, { bytesMax: '2 gigs', count: '10min', ttlMs: '10min' })
 
-  const [size = '', count, duration = ''] = reasons
-  assert.match(size, '2GiB')
-  assert.is(count, 'expected a whole number')
-  assert.match(duration, '10m')
+  const [sizeReason = '', countReason, durationReason = ''] = reasons
+  assert.match(sizeReason, '2GiB')
+  assert.is(countReason, 'expected a whole number')
+  assert.match(durationReason, '10m')
 })
 
 test('numbers are converted to booleans or strings if the schema expects them', async () => {
@@ -110,6 +110,8 @@ test('a floating-point number becomes neither a string nor a bigint, because its
 
   equal((await read(schema, { version: 1.1, id: 2 ** 60 })).rejectedKeys, ['id', 'version'])
 })
+
+// Fallbacks for rejected values
 
 test('at startup, the default replaces a rejected value', async () => {
   const { value, rejectedKeys, reasons } = await read(service, { size: '5000', fast: 'maybe' })
@@ -184,6 +186,7 @@ test('an issue with the whole configuration makes it unusable', async () => {
   )
 
   assert.is(value, null)
+  // The empty key stands for the whole configuration.
   assert.equal(rejectedKeys, ['', 'b'])
   assert.match(String(reasons), /Unrecognized key/)
 })
@@ -215,6 +218,8 @@ test('an asynchronous schema can convert and reject values, too', async () => {
   assert.equal((await read(schema, { a: '50' }, { a: 7 })).value, { a: 7 })
 })
 
+// Conversions by type
+
 const rejected = Symbol('rejected')
 
 /** Each case has a key name, its schema, and pairs of a raw value and the expected result. */
@@ -241,6 +246,7 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
     ['5\n', '5\n'],
     [25, '25'],
     [2.5, rejected],
+    // Byte 53 is the character '5', whereas 255 is not valid UTF-8.
     [Uint8Array.of(53), '5'],
     [Uint8Array.of(255), rejected],
   ],
@@ -323,6 +329,8 @@ test('a bigint becomes a number if it is a safe integer', () => {
 test('a raw string is left unchanged', () =>
   assert.is(toRawValue({ type: 'string', value: '5', length: 2 }), '5'))
 
+// Nesting
+
 const nested = (entries: Record<string, unknown>) => nest(readings(entries)).value as object
 
 test('dots separate levels', () => {
@@ -364,6 +372,8 @@ test('listLevels maps each level to a path below it', () => {
     ],
   )
 })
+
+// Keys that do not fit the schema
 
 const schema = z
   .object({

@@ -95,8 +95,8 @@ test('runtimeMembers lists a node only once all its keys exist, and reports no p
   const problems: ConfigProblem[] = []
   const invalid = (found: readonly ConfigProblem[]): void => void problems.push(...found)
   const config = await liveConfig({ map, ...runtimeMembers, invalid })
-  const reported: number[] = []
-  config.on('change', ({ value }) => void reported.push(value.length))
+  const memberCounts: number[] = []
+  config.on('change', ({ value }) => void memberCounts.push(value.length))
 
   for (const [name, value] of Object.entries({ ip: 'r(0) ip(10.0.0.2) ', join_count: 1, status: 'joined' })) {
     map.change({ [`runtime.members.2.${name}`]: value })
@@ -107,7 +107,7 @@ test('runtimeMembers lists a node only once all its keys exist, and reports no p
   map.change({ 'runtime.members.2.config_version': 0n })
   await sleep(0)
 
-  assert.equal([reported, problems], [[2], []])
+  assert.equal([memberCounts, problems], [[2], []])
   assert.is(config.value[1]?.addresses[0], '10.0.0.2')
 })
 
@@ -141,6 +141,7 @@ test('an invalid value is reported with its key', async () => {
       ['nodelist.node.1.nodeid', 'expected a whole number'],
     ],
   )
+  // Both nodes keep their last valid values.
   assert.equal(
     config.value.nodes.map(({ nodeid, votes }) => [nodeid, votes]),
     [

@@ -1,4 +1,5 @@
 // A server creates its sections, then runs the service's `setup`, and only then lets them follow the map.
+// "Rule 4" refers to the numbered rules in docs/guides/configuration.md.
 
 import { setImmediate } from 'node:timers/promises'
 import { defineMachine, MemoryDisk, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
@@ -27,7 +28,8 @@ test('rule 4: a key applies at startup, even if the group is ready before the se
 
   await using _other = await open(2)
   await replica.ready()
-  // A premature round would need one read, and then a few turns for its write-back.
+  // Give a section that wrongly starts early the time to overwrite the key with the group's default. It would
+  // need one read, and then a few turns of the event loop.
   for (let reads = 0; reads < 10; reads++) await replica.barrier().then(() => setImmediate())
 
   map.follow(sections)

@@ -1,4 +1,5 @@
 // Each check must detect its violation in a handwritten log, and report nothing for a correct log.
+// Violations name a member as NODEID/PID, such as 1/10, and a ring as NODEID:SEQ, such as 1:4.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -41,7 +42,7 @@ const down: TransportEvent = { type: 'down', error: new Error('the daemon died')
 const both = [one, two]
 const alone = view('membership', 4, [one])
 const joined = view('membership', 4, both)
-const next = view('ring', 8, both)
+const nextRing = view('ring', 8, both)
 const a = message(one, 'a')
 const b = message(one, 'b')
 const c = message(one, 'c')
@@ -60,7 +61,7 @@ function assertClean(...logs: MemberLog[]): void {
 }
 
 test('equal logs are correct', () => {
-  const events = [joined, message(one, 'a'), message(two, 'b'), next, message(one, 'c')]
+  const events = [joined, message(one, 'a'), message(two, 'b'), nextRing, message(one, 'c')]
   assertClean(log(one, ['a', 'c'], alone, ...events), log(two, ['b'], ...events))
 })
 
@@ -97,17 +98,17 @@ test('the sender of a message must be in the view', () => {
 
 test('a message must not be delivered twice', () => {
   assertViolation(
-    [log(one, ['a'], joined, message(one, 'a'), next, message(one, 'a'))],
+    [log(one, ['a'], joined, message(one, 'a'), nextRing, message(one, 'a'))],
     /delivered 1\/10 a.* twice/,
   )
 })
 
 test('a member must not see a ring twice', () => {
-  assertViolation([log(one, [], joined, next, view('ring', 4, both))], /saw ring 1:4 twice/)
+  assertViolation([log(one, [], joined, nextRing, view('ring', 4, both))], /saw ring 1:4 twice/)
 })
 
 test('the first view of a ring must have the same members everywhere', () => {
-  const logs = [log(one, [], joined, next), log(two, [], joined, view('ring', 8, [two]))]
+  const logs = [log(one, [], joined, nextRing), log(two, [], joined, view('ring', 8, [two]))]
   assertViolation(logs, /first view of ring 1:8 is \[2\/10\] for one member and \[1\/10,2\/10\] for another/)
 })
 
@@ -130,7 +131,7 @@ test('messages of one sender must be delivered in order', () => {
 
 test('messages of one sender must have no gap while a ring lasts, but may have one between rings', () => {
   assertViolation([log(one, ['a', 'b', 'c'], joined, a, c)], /1 message\(s\) before it were left out/)
-  assertClean(log(one, ['a', 'b', 'c'], joined, a, next, c))
+  assertClean(log(one, ['a', 'b', 'c'], joined, a, nextRing, c))
 })
 
 test('all members must deliver the messages of a ring in the same order', () => {
@@ -148,7 +149,10 @@ function settledLog(self: Member, sent: readonly string[], ...events: TransportE
 }
 
 test('members that stay together may have different gaps when their ring breaks', () => {
-  assertClean(settledLog(one, ['a', 'b', 'c'], a, b, c, next), settledLog(two, ['reply'], a, reply, c, next))
+  assertClean(
+    settledLog(one, ['a', 'b', 'c'], a, b, c, nextRing),
+    settledLog(two, ['reply'], a, reply, c, nextRing),
+  )
 })
 
 test('a gap must be followed by a new ring', () => {
@@ -168,23 +172,25 @@ test('all members may die between a gap and the next ring', () => {
 })
 
 test('a message that is sent after a gap must wait for the next ring', () => {
+  // Member two misses `b`. It sends its reply after `eventCount` deliveries: 1 is before the gap, and 2 is
+  // after it.
   const replyAfter = (eventCount: number, ...tail: TransportEvent[]): MemberLog[] => [
     settledLog(one, ['a', 'b', 'c'], a, b, c, ...tail),
     { ...settledLog(two, ['reply'], a, c, ...tail), eventsBeforeSend: [0, settled.length + eventCount] },
   ]
 
-  assertClean(...replyAfter(1, reply, next))
-  assertClean(...replyAfter(2, next, reply))
-  assertViolation(replyAfter(2, reply, next), /missed 1\/10 b.*sent after a gap/)
+  assertClean(...replyAfter(1, reply, nextRing))
+  assertClean(...replyAfter(2, nextRing, reply))
+  assertViolation(replyAfter(2, reply, nextRing), /missed 1\/10 b.*sent after a gap/)
 })
 
 test("a gap must not hide a member's own messages", () => {
-  const receiver = settledLog(two, [], a, next)
+  const receiver = settledLog(two, [], a, nextRing)
 
   assertClean(settledLog(one, ['a'], down), receiver)
-  assertViolation([settledLog(one, ['a'], next), receiver], /missed its own message/)
-  assertViolation([settledLog(one, ['a'], next, a), receiver], /missed its own message/)
-  assertViolation([settledLog(one, ['a', 'b', 'c'], a, c, next)], /left out/)
+  assertViolation([settledLog(one, ['a'], nextRing), receiver], /missed its own message/)
+  assertViolation([settledLog(one, ['a'], nextRing, a), receiver], /missed its own message/)
+  assertViolation([settledLog(one, ['a', 'b', 'c'], a, c, nextRing)], /left out/)
 })
 
 test('a member may miss a view only when its ring breaks', () => {
@@ -218,8 +224,8 @@ test('the two sides of a partition may deliver different messages', () => {
 })
 
 test('a member that left and returned during one ring may have missed messages', () => {
-  const rejoin = [view('membership', 4, [one]), view('membership', 4, both), next]
-  assertClean(log(one, ['a'], alone, joined, message(one, 'a'), ...rejoin), log(two, [], joined, next))
+  const rejoin = [view('membership', 4, [one]), view('membership', 4, both), nextRing]
+  assertClean(log(one, ['a'], alone, joined, message(one, 'a'), ...rejoin), log(two, [], joined, nextRing))
 })
 
 test('after a merge, a member may miss the first messages of a sender, but no later ones', () => {

@@ -1,5 +1,9 @@
 // Behaviour that the `Transport` interface permits, shown on the in-memory network
 // (docs/internals/transport.md, "What is not promised").
+//
+// The members `a`, `b` and `c` run on nodes 1, 2 and 3. In the expected events, 'members [1,2]' is a view
+// caused by a membership change, 'ring [1,2]' is a view caused by a new ring, and a message appears as its
+// text.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -208,6 +212,8 @@ test('members notice a partition if the merged ring completes its sync, even if 
   assert.equal(orderedEvents(a), ['members [1]', 'members [1,2,3]', 'ring [1,2,3]'])
 })
 
+// Quorum
+
 test("a quorum notification that comes after its ring's view is a separate event", async () => {
   const [network, a] = await createThreeMembers({ quorum: 'after' })
 
@@ -215,10 +221,14 @@ test("a quorum notification that comes after its ring's view is a separate event
   network.drain()
   assert.equal(allEvents(a), ['members [1]', 'ring [1]', 'quorum false'])
 
-  const [old, ring, quorum] = a.events
-  assert.equal(old?.type === 'view' && old.quorate, null, 'quorum is unknown while the ring changes')
-  assert.equal(ring?.type === 'view' && ring.quorate, null)
-  assert.equal(quorum?.type === 'quorum' && quorum.ring, ring?.type === 'view' && ring.ring)
+  const [membershipView, ringView, quorumEvent] = a.events
+  assert.equal(
+    membershipView?.type === 'view' && membershipView.quorate,
+    null,
+    'quorum is unknown while the ring changes',
+  )
+  assert.equal(ringView?.type === 'view' && ringView.quorate, null)
+  assert.equal(quorumEvent?.type === 'quorum' && quorumEvent.ring, ringView?.type === 'view' && ringView.ring)
 })
 
 test("a quorum notification that comes before its ring's view becomes part of that view", async () => {
@@ -253,6 +263,8 @@ test('a ring with half of the votes is not quorate', async () => {
 
   assert.ok(a !== undefined && allEvents(a).includes('quorum false'))
 })
+
+// Daemon crashes
 
 test('ring ids never repeat, even if a node restarts alone', async () => {
   const network = manualNetwork([1])
@@ -309,6 +321,8 @@ test('a process that closes its channel while it rejoins the group does not rema
   const last = a.events.findLast((event) => event.type === 'view')
   assert.equal(last?.type === 'view' && last.members.map(({ nodeid }) => nodeid), [1, 3])
 })
+
+// Listeners and processes
 
 test('a listener is not called while its process calls the channel or handles another event', async () => {
   const network = manualNetwork([1])
@@ -406,6 +420,8 @@ test('after `killProcess`, the code of the process still runs, but can send noth
   network.drain()
   assert.equal(orderedEvents(b), ['members [2,3]'])
 })
+
+// Invalid calls and options
 
 test('an invalid call throws an error that says what is wrong', () => {
   const network = manualNetwork([1, 2, 3])

@@ -109,6 +109,8 @@ test('the members of a view have only a node id and a process id, even if more w
   equal(joined().group([reported], reported)?.members, [member(1)])
 })
 
+// A ghost is a process that CPG still lists as a member, although its node is not in the ring.
+
 test('a member whose node is not in the ring is a ghost and appears in no view', () => {
   const reports = joined()
 
@@ -157,6 +159,8 @@ test('a member whose node is about to join the ring is not a ghost', () => {
   const members = [member(1), member(2), member(3)]
   equal(joined().nodes(members, member(3))?.members, members)
 })
+
+// Quorum reports
 
 test('a quorum report for the current ring is delivered once', () => {
   const reports = joined()

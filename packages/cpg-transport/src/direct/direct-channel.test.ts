@@ -17,6 +17,7 @@ import { DirectChannel } from './direct-channel.ts'
 import { dial, KeyPair } from './tls.ts'
 
 const messageBytesMax = 1024 * 1024
+// In a handshake, a member identifies itself as NODEID:PID, such as '1:7'.
 const members = [1, 2, 3].map((nodeid) => ({ nodeid, pid: 7 }))
 let opened: { close(): void }[] = []
 
@@ -79,6 +80,7 @@ async function introduce(a: Node, b: Node): Promise<void> {
 /** Returns whether a client's handshake succeeds. */
 function authenticates(socket: Socket): Promise<boolean> {
   opened.push({ close: () => socket.destroy() })
+  // Only 'secureConnect' resolves with a truthy value. A close or an error yields `undefined`.
   return Promise.race([waitForClose(socket), once(socket, 'secureConnect').catch(() => {})]).then(Boolean)
 }
 
@@ -132,6 +134,7 @@ test('a client needs the private key of the member that it claims to be', async 
   announce(0, first)
   announce(1, second)
 
+  // Member 2 poses as member 1 with a PSK for either identity, and member 1 poses as an unknown member.
   equal(
     [await tryAs('1:7', second), await tryAs('1:7', second, '2:7'), await tryAs('9:7', first)],
     [false, false, false],
@@ -174,9 +177,11 @@ test("a flood of silent connections is bounded, and does not evict another host'
   const closeOrder: Socket[] = []
   const flood = Array.from({ length: 100 }, () => connect({ ...b.endpoint, localAddress: '127.0.0.2' }))
   for (const socket of [bystander, ...flood]) void waitForClose(socket).then(() => closeOrder.push(socket))
+  // At most 64 handshakes may be pending, so 37 of the 101 connections must be closed.
   await waitUntil(() => closeOrder.length >= 37)
 
-  // The bystander is the oldest connection, so the timeout would close it first.
+  // The bystander is the oldest connection. It would be the first to close if the server evicted by age
+  // alone, or merely waited for the timeout.
   ok(closeOrder[0] !== bystander)
 
   await introduce(a, b)
@@ -200,6 +205,7 @@ test('invalid keys and announcements are ignored', async () => {
   ]) {
     is(decode(endpoint), undefined)
   }
+  // Sixteen endpoints exceed the 512 bytes that an announcement may have.
   is(decode(...endpoints, ...endpoints), undefined)
 })
 
@@ -214,6 +220,8 @@ function stuckSocket(): Socket {
 }
 
 test('the send queue is bounded in bytes and in messages', () => {
+  // Each frame has a 4-byte header. The queue holds 16,384 messages, or about 5 MiB, which is just too little
+  // for five of the largest frames.
   for (const [length, count] of [
     [messageBytesMax, 4],
     [1, 16_384],
@@ -231,12 +239,15 @@ test('frames may be split anywhere, and one that is too long closes the connecti
   const received: string[] = []
   const { socket } = new Connection(new Socket(), 2, (bytes) => received.push(`${bytes}`))
 
+  // Each frame starts with its length, a little-endian uint32. These are 'ab', a heartbeat (ffffffff), an
+  // empty message and 'c'.
   for (const byte of Buffer.from('020000006162ffffffff000000000100000063', 'hex')) {
     socket.emit('data', Buffer.of(byte))
   }
 
   equal([received, socket.destroyed], [['ab', '', 'c'], false])
 
+  // The message 'abc' exceeds this connection's limit of 2 bytes.
   socket.emit('data', Buffer.from('03000000616263', 'hex'))
   equal([received.length, socket.destroyed], [3, true])
 })

@@ -14,7 +14,8 @@ test('a guard that starts only after its parent has died still finds the child b
   const child = spawn('cat', { env: { PATH: process.env['PATH'], QUORATE_LEASE: mark } })
   const exit = once(child, 'exit')
 
-  // The parent died before it could send the child's PID.
+  // Adds a one-hour lease (guard-program.ts describes the input lines). Its target is 0, as if the parent had
+  // died before it could send the child's PID.
   const input = `+ 0 ${mark} ${process.hrtime.bigint() + 3_600_000_000_000n}\n`
   spawnSync('perl', ['-e', guardProgram(deadParent, systemCalls as SystemCalls)], { input })
   child.stdin.destroy()
@@ -33,7 +34,7 @@ async function startMarked(script: string) {
   return { mark, child }
 }
 
-// The target is another process, so the guard has only the mark.
+// None of these lines has the child's PID as its target, so the guard must find the processes by their mark.
 const guardCommands = {
   SIGTERM: (mark: string) => `${constants.signals.SIGTERM} ${process.pid} ${mark}\n`,
   SIGKILL: (mark: string) => `${constants.signals.SIGKILL} ${process.pid} ${mark}\n`,

@@ -109,6 +109,7 @@ test('a guard that resumes after SIGSTOP reads the new leases before it kills a 
   const guard = await startGuard(`= -${child.pid} ${randomUUID()} ${firstExpiryNs}`)
 
   guard.kill('SIGSTOP')
+  // Replaces all leases by an empty list, so the guard no longer has a reason to kill the child.
   guard.stdin.write('=\n')
   await waitUntil(() => process.hrtime.bigint() > firstExpiryNs)
   guard.kill('SIGCONT')
@@ -291,6 +292,7 @@ test('if a child exits normally, its descendants keep running', async () => {
   await closed
   lose()
 
+  // Terminating another child allows time for a wrong signal to reach the descendant.
   const next = openLease()
   const other = spawnLeased('sleep', ['1000'], { lease: next.lease })
   next.lose()
@@ -329,6 +331,7 @@ test('nothing is started without a lease, or without a guard', async () => {
   lose()
   throws(() => spawnLeased('true', [], { lease }), /^lost$/)
 
+  // With this PATH, the parent cannot find Perl, which runs the guard.
   const parent = fork(parentScript, { silent: true, env: { ...process.env, PATH: '/nowhere' } })
   let stderr = ''
   parent.stderr?.on('data', (data) => {

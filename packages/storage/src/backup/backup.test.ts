@@ -181,10 +181,11 @@ test('trailing bytes are detected', async () => {
   await assertRejected(Buffer.concat([intact, Buffer.of(0)]), 'Malformed', /: other data follows its end/)
 })
 
-test('other files, and backups with a newer format, are rejected', async () => {
+test('other files, missing files and backups with a newer format are rejected', async () => {
   await assertRejected(Buffer.from('{"name":"something else"}'), 'Malformed', /is not a backup of a replica/)
 
   const newer = readFileSync(file('whole'))
+  // Byte 19 is the low byte of the format version, which follows the 16 magic bytes.
   newer[19] = 2
   await assertRejected(
     newer,

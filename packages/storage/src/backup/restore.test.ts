@@ -213,6 +213,7 @@ test('two data directories restored separately from one backup do not form a gro
     replicas.map((replica) => replica.ready({ deadlineMs: 1500 }).then(String, String)),
   )
 
+  // Each `ready` must have rejected, because its deadline passed.
   for (const outcome of outcomes) match(outcome, /DeadlineExceeded|deadline/)
 
   await Promise.all(replicas.map((replica) => replica.close()))
@@ -334,6 +335,7 @@ test('a restore leaves nothing behind if the directory cannot be synced', async 
   const { open } = fsPromises
 
   fsPromises.open = async (file, ...args) => {
+    // Fails only the sync that follows once both folders are in place.
     if (file === path && `${readdirSync(path).sort()}` === 'lock,storage') throw new Error('EMFILE')
     return open(file, ...args)
   }

@@ -14,6 +14,8 @@ import { cronProblem } from './expression.ts'
 
 const test = suite('timers at a time of day')
 
+// Noon UTC on March 28th, the day before daylight saving time starts in Europe. Runs are recorded in UTC, as
+// MM-DDTHH:MM.
 const startMs = Date.UTC(2026, 2, 28, 12)
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
@@ -147,6 +149,7 @@ test('cron times follow the daylight saving time of their time zone', () => {
 test('a cron timer fires once for a local time that occurs twice in autumn', () => {
   const group = new Group()
 
+  // Skip to October 24th. In the following night, clocks in Berlin go back from three to two o'clock.
   group.pass(210 * dayMs)
   group.submit('every', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
   group.pass(2 * dayMs)
@@ -183,6 +186,7 @@ test('a timer makes up for missed runs even if a single search finds only some o
 
   assert.is(all.runs.length, 21)
   assert.is(new Set(all.runs).size, 21)
+  // The first run makes up for all 20 missed ones.
   assert.equal(once.runs.slice(1), ['03-28T12:21'])
 })
 
@@ -225,6 +229,7 @@ test('with `after` before 1970, a timer fires immediately and then follows its s
   group.submit('every', { cron: '0 * * * *', after: new Date('0001-01-01') })
   group.pass(hourMs)
 
+  // A search returns five times, so the run that makes up for the past is dated five hours into 1970.
   assert.equal(group.runs, ['01-01T05:00', '03-28T13:00'])
 })
 
@@ -350,6 +355,8 @@ test('a timer without a time is rejected instead of firing immediately', () => {
   assert.equal(group.runs, [])
 })
 
+// Expressions, and the search for their times
+
 test('`30 2,14 * * *` is due twice a day, even when daylight saving time starts or ends', () => {
   const timesFrom = (day: string) =>
     nextCronTimes('30 2,14 * * *', { timeZone: 'Europe/Berlin', after: Date.parse(day), max: 3 }).map(
@@ -360,7 +367,7 @@ test('`30 2,14 * * *` is due twice a day, even when daylight saving time starts 
   assert.equal(timesFrom('2026-10-25'), ['10-25T00:30', '10-25T13:30', '10-26T01:30'])
 })
 
-test('nextCronTimes returns the times at which a timer fires', () => {
+test('nextCronTimes returns the times at which a timer fires, and rejects an invalid expression', () => {
   const expression = '30 2 * * *'
   const timeZone = 'Europe/Berlin'
   const group = new Group()
@@ -377,7 +384,8 @@ test('nextCronTimes returns the times at which a timer fires', () => {
 })
 
 test('an expression with a wildcard is rejected quickly if daylight saving time skips all of its times', () => {
-  // If each search took seconds, this test would exceed the file's timeout.
+  // `7L` is the last Sunday of the month, and in March, Berlin skips the hour after two o'clock on that day.
+  // Speed is checked only by the file's timeout, which these searches would exceed if each took seconds.
   for (let minute = 2; minute < 59; minute++) {
     assert.not(isCron(`*/${minute} 2 * 3 7L`, 'Europe/Berlin'), `${minute}`)
   }

@@ -13,7 +13,7 @@ import { encode } from './encode.ts'
 import { tag } from './format.ts'
 import { joined, nested, randomValue, refused, short, values } from './values.test-support.ts'
 
-const sizes = [1, 2, 3, 7, 40, 64, 1000, 4096, 1 << 21]
+const chunkSizes = [1, 2, 3, 7, 40, 64, 1000, 4096, 1 << 21]
 
 /** Checks that the chunks of a value are the bytes that `encode` returns. */
 function checkEncoding(value: unknown, nextBytes: () => number): void {
@@ -23,7 +23,7 @@ function checkEncoding(value: unknown, nextBytes: () => number): void {
 
 test('chunks have the requested length, and concatenate to the output of encode', () => {
   for (const value of [...values, values, nested(500)]) {
-    for (const size of sizes) checkEncoding(value, () => size)
+    for (const size of chunkSizes) checkEncoding(value, () => size)
   }
 })
 
@@ -81,6 +81,7 @@ test('a chunk reads only as much of the value as it needs', () => {
   assert.is(readCount, 0)
 
   encoder.next(1000)
+  // An item takes about 9 bytes, so about 110 of them fill the chunk.
   assert.ok(readCount > 90 && readCount < 130, String(readCount))
 
   encoder.next(1)
@@ -104,6 +105,8 @@ test('a chunk length that is not a positive integer is rejected', () => {
     assert.throws(() => new ChunkEncoder('text').next(bytes), /at least 1/)
   }
 })
+
+// ChunkDecoder
 
 enableMapSet()
 
@@ -157,7 +160,7 @@ function listChildren(value: object): readonly unknown[] {
 
 test('chunks of any length decode to the value that decode returns', () => {
   for (const value of [...values, values, nested(500)]) {
-    for (const size of sizes) checkDecoding(value, () => size)
+    for (const size of chunkSizes) checkDecoding(value, () => size)
   }
 })
 
@@ -204,6 +207,7 @@ test('ChunkDecoder.finish throws as long as bytes are missing', () => {
 })
 
 test('trailing bytes are rejected, whether in the last chunk or in a later one', () => {
+  // A byte below 128 is a complete value: the integer itself.
   assert.match(errorOf(() => new ChunkDecoder().add(Uint8Array.of(1, 2, 3))).message, /2 bytes are left over/)
 
   const decoder = new ChunkDecoder()
@@ -216,6 +220,7 @@ test('trailing bytes are rejected, whether in the last chunk or in a later one',
 test('after damaged bytes, every call throws the same error', () => {
   const decoder = new ChunkDecoder()
 
+  // No value starts with 0x95.
   const error = errorOf(() => decoder.add(Uint8Array.of(0x95)))
 
   assert.is(
@@ -229,10 +234,12 @@ test('after damaged bytes, every call throws the same error', () => {
 })
 
 test('a damaged count or length allocates no memory for bytes that have not arrived', () => {
+  // The kinds string, utf16, bytes, array, object, map and set (format.ts).
   for (const kind of [0x86, 0x87, 0x89, 0x8b, 0x8c, 0x8d, 0x8e]) {
     const decoder = new ChunkDecoder()
     const before = process.memoryUsage()
 
+    // The kind, a five-byte length or count of 2 ** 35 - 1, and the string 'a'.
     for (const chunk of [
       [kind, 0xff, 0xff],
       [0xff, 0xff, 0x7f, 0x86],

@@ -61,6 +61,7 @@ test('the error names the part of a value that cannot be encoded', () => {
     assert.match(error.message, message)
   }
 
+  // The failures left the encoder usable.
   assert.equal(decode(encode('still works')), 'still works')
 })
 
@@ -81,11 +82,14 @@ test('damaged bytes cause the error Malformed or decode to another value', () =>
 })
 
 test('a damaged count does not exhaust memory', () => {
+  // An array that claims to have 2 ** 28 - 1 items.
   const error = errorOf(() => decode(new Uint8Array([0x8b, 0xff, 0xff, 0xff, 0x7f])))
   assert.match(error.message, /a count is too high/)
 })
 
 test('nested bigints are rejected without exhausting the stack', () => {
+  // 0x88 starts a bigint. Its digits should follow as a string, but here each one is followed by another
+  // bigint.
   const error = errorOf(() => decode(new Uint8Array(100_000).fill(0x88)))
   assert.match(error.message, /a bigint has no digits/)
 })
@@ -106,6 +110,7 @@ test('findValueEnd returns the end of a value among other bytes', () => {
   assert.ok(withoutBigints.length > 500, String(withoutBigints.length))
 
   for (const value of withoutBigints) {
+    // The value lies between three array tags and nine integers.
     const bytes = Buffer.concat([Buffer.alloc(3, 0x8b), encode(value), Buffer.alloc(9, 1)])
     assert.is(findValueEnd(bytes, 3, bytes.length, 0), bytes.length - 9, inspect(value))
   }
@@ -123,29 +128,33 @@ test('findValueEnd returns unknownEnd if bytes are missing', () => {
 
 test('if findValueEnd finds the end of a value, decode accepts the value, even if its bytes are damaged', () => {
   const originals = [...short, short].map(encode)
-  let ends = 0
-  let unknown = 0
+  let foundCount = 0
+  let unknownCount = 0
 
   for (let run = 0; run < 100_000; run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
 
     const end = findValueEnd(bytes, 0, bytes.length, 0)
-    if (end === unknownEnd) unknown += 1
+    if (end === unknownEnd) unknownCount += 1
     else decode(bytes.subarray(0, end))
-    if (end !== unknownEnd) ends += 1
+    if (end !== unknownEnd) foundCount += 1
   }
 
-  assert.ok(ends > 10_000 && unknown > 10_000, `${ends} ends, ${unknown} unknown`)
+  assert.ok(foundCount > 10_000 && unknownCount > 10_000, `${foundCount} ends, ${unknownCount} unknown`)
 })
 
 test('findValueEnd returns unknownEnd for bytes that the decoder rejects', () => {
   const malformed = [
+    // A string and an array whose length takes six bytes, one more than allowed.
     [0x86, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
     [0x8b, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
+    // A table, alone and in an array. Only snapshots may contain tables.
     [0x90, 0, 0, 0],
     [0x8b, 1, 0x90, 0, 0, 0],
+    // An object whose key is a number.
     [0x8c, 1, 5, 5],
+    // An unknown kind.
     [0x91],
   ]
 
@@ -153,16 +162,18 @@ test('findValueEnd returns unknownEnd for bytes that the decoder rejects', () =>
     assert.is(findValueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
   }
 
+  // The last argument is the number of enclosing containers, which count towards the limit of 500 levels.
   const deep = encode(nested(250))
   assert.is(findValueEnd(deep, 0, deep.length, 250), deep.length)
   assert.is(findValueEnd(deep, 0, deep.length, 251), unknownEnd)
 })
 
 test('the short string cache does not affect decoded values', () => {
-  // More strings than the cache has slots, with equal lengths. The byte 0xe9 is not UTF-8, but is `é` in
-  // Latin-1.
+  // There are more strings of equal length than the cache has slots, so some must share a slot.
   const strings = Array.from({ length: 5000 }, (_, index) => `${index + 1000}`)
   assert.equal(decode(encode([strings, strings, 'é'])), [strings, strings, 'é'])
+  // A string with the single byte 0xe9, which is invalid UTF-8. It equals the character code of 'é', so a
+  // careless cache would return that string.
   assert.is(decode(Uint8Array.of(0x86, 1, 0xe9)), '\ufffd')
 })
 

@@ -39,6 +39,7 @@ function usedBytes(): number {
 
 for (const [name, make] of takeSample(Object.entries(shapes), 3)) {
   test(`${name}: the heap holds at most three times the estimate`, () => {
+    // Enough values for about 2 MB.
     const count = Math.ceil(2e6 / estimateBytes(make(25)))
     const create = () => frozenCopy(times(count, make), name)
     const before = usedBytes()

@@ -10,13 +10,14 @@ import { nested, randomValue, refused, values } from './values.test-support.ts'
 import { Walk } from './walk.ts'
 
 function walk(value: unknown, copies = true) {
-  const walk = new Walk(copies ? 'copy' : 'measure')
-  return { copy: walk.visit(value), hash: `${walk.high} ${walk.low}`, bytes: walk.bytes }
+  const walker = new Walk(copies ? 'copy' : 'measure')
+  return { copy: walker.visit(value), hash: `${walker.high} ${walker.low}`, bytes: walker.bytes }
 }
 
 const choose = choiceFrom(85)
 const samples = [
   ...values,
+  // These lengths straddle thresholds at which size.ts and the encoder treat strings differently.
   '中'.repeat(31),
   '中'.repeat(32),
   `${'a'.repeat(41)}中`,
@@ -88,8 +89,8 @@ test('the hash and size describe the copy, even if the original overrides built-
 })
 
 test('all bit patterns of NaN have the same hash', () => {
-  const [other] = new Float64Array(new Uint32Array([1, 0x7ff80001]).buffer)
-  is(walk(other).hash, walk(Number.NaN).hash)
+  const [unusualNaN] = new Float64Array(new Uint32Array([1, 0x7ff80001]).buffer)
+  is(walk(unusualNaN).hash, walk(Number.NaN).hash)
 })
 
 test('the hash is the same on every version of Node.js', () => {

@@ -99,12 +99,14 @@ test('each part has its own state, commands, timers, effects and events', async 
   await changed
   equal([...jobsPart.state.done], [['a', 'a is done']])
 
+  // Adding 8 schedules the timer 'late', which stays pending.
   await counterPart.submit.add(8)
   const [timer] = [...counterPart.admin.timers()]
   is(timer?.key, 'late')
   equal(counterPart.timesOf('late'), [timer?.dueMs])
   equal([...jobsPart.admin.timers()], [])
 
+  // Adding 7 schedules the timer 'soon', which resets the counter.
   await counterPart.submit.add(7)
   await new Promise<void>((resolve) =>
     counterPart.subscribe(
@@ -113,6 +115,7 @@ test('each part has its own state, commands, timers, effects and events', async 
     ),
   )
 
+  // Another part's command and an unknown part are both rejected.
   throws(
     () => (counterPart.submit as unknown as Record<string, unknown>)['start'],
     /no command 'counter\/start'/,
@@ -162,11 +165,14 @@ test('readers see the initial state of a part that the group does not have yet',
   )
   await upgraded.part('counter').submit.add(1)
 
+  // A part that the group does not have yet reports version 0.
   equal([upgraded.version, jobsPart.version, upgraded.part('counter').version], [1, 0, 1])
   equal([upgraded.state.counter.value, upgraded.state.jobs.done.size], [1, 0])
+  // The getter returns the same object each time.
   is(upgraded.state, upgraded.state)
   is(await jobsPart.read(({ done }) => done.size), 0)
   is(jobsPart.history.at(jobsPart.history.last)?.done.size, 0)
+  // Invalid calls on such a part are still rejected.
   throws(() => jobsPart.perform(null as never), /pass an object with a function/)
   throws(() => jobsPart.part('counter' as never), /only a machine made by combine has parts/)
 

@@ -280,6 +280,7 @@ test('readers get read-only tables', () => {
 
   for (const write of writes) assert.is(errorOf(write).code, 'BadOption')
 
+  // This function is never called. It only checks the type that a listener of `changes` gets.
   void ((replica: Replica<typeof shop>) =>
     replica.changes(
       (state) => state.items,

@@ -43,7 +43,7 @@ const third = defineMachine({
   limits: { sessionTimeoutMs: 5 },
 })
 
-function participants(version: number): Parameters<typeof view>[0] {
+function atVersion(version: number): Parameters<typeof view>[0] {
   return { participants: [process(1)], version }
 }
 
@@ -52,7 +52,7 @@ test('a newer build that runs an older version reaches the same state as the old
   const newer = new ReplicatedState(third)
 
   for (const replicated of [older, newer]) {
-    replicated.apply(1, view(participants(1)), own)
+    replicated.apply(1, view(atVersion(1)), own)
     replicated.apply(2, commands([['add', 5]]), own)
   }
 
@@ -63,9 +63,9 @@ test('a newer build that runs an older version reaches the same state as the old
 test('a VIEW entry that raises the version migrates step by step, then the new reducers run', () => {
   const replicated = new ReplicatedState(third)
 
-  replicated.apply(1, view(participants(1)), own)
+  replicated.apply(1, view(atVersion(1)), own)
   replicated.apply(2, commands([['add', 5]]), own)
-  replicated.apply(3, view(participants(3)), own)
+  replicated.apply(3, view(atVersion(3)), own)
   assert.equal(replicated.state, { counts: [5], steps: ['1 to 2', '2 to 3'] })
 
   replicated.apply(4, commands([['add', 1]], { first: 2 }), own)
@@ -99,21 +99,21 @@ test('each step of a migration draws different random numbers, even if one entry
   })
 
   const replicated = new ReplicatedState(drawing)
-  replicated.apply(1, view(participants(1)), own)
-  replicated.apply(2, view(participants(3)), own)
+  replicated.apply(1, view(atVersion(1)), own)
+  replicated.apply(2, view(atVersion(3)), own)
 
   assert.is(new Set(replicated.state.ids).size, 2)
 })
 
 test('an older snapshot is restored as it is, and migrated when the group raises its version', () => {
   const older = new ReplicatedState(first)
-  older.apply(1, view(participants(1)), own)
+  older.apply(1, view(atVersion(1)), own)
 
   const newer = new ReplicatedState(third)
   newer.restore(older.snapshot())
   assert.equal([newer.versions.machine, newer.state], [1, { count: 0 }])
 
-  newer.apply(2, view(participants(2)), own)
+  newer.apply(2, view(atVersion(2)), own)
   assert.equal(newer.state, { counts: [0], steps: ['1 to 2'] })
 })
 
@@ -122,21 +122,22 @@ test('limits change with the version that the group runs, not with the build', (
   const viewWithoutSelf = (timeMs: number, version: number) =>
     view({ participants: [process(2)], timeMs, version })
 
-  replicated.apply(1, view(participants(2)), own)
+  replicated.apply(1, view(atVersion(2)), own)
   replicated.apply(2, viewWithoutSelf(2000, 2), own)
   replicated.apply(3, viewWithoutSelf(2100, 3), own)
 
+  // Session 0 means that there is none: an absence of 100 ms exceeds version 3's session timeout of 5 ms.
   assert.is(replicated.session(own), 0)
 })
 
 test('a build rejects a group or a snapshot whose version is too new', () => {
   const newer = new ReplicatedState(third)
-  newer.apply(1, view(participants(2)), own)
+  newer.apply(1, view(atVersion(2)), own)
   const older = new ReplicatedState(first)
 
   for (const action of [
     () => older.restore(newer.snapshot()),
-    () => older.apply(1, view(participants(2)), own),
+    () => older.apply(1, view(atVersion(2)), own),
   ]) {
     const error = errorOf(action)
     assert.is(error.code, 'VersionTooNew')
@@ -149,7 +150,7 @@ test('a build rejects a group or a snapshot whose version is too new', () => {
 
 test('a build rejects a snapshot whose version is too old', () => {
   const older = new ReplicatedState(first)
-  older.apply(1, view(participants(1)), own)
+  older.apply(1, view(atVersion(1)), own)
 
   const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
   const error = errorOf(() => new ReplicatedState(latest).restore(older.snapshot()))
@@ -168,10 +169,10 @@ test('a migration that fails leaves the state unchanged', () => {
   })
 
   const replicated = new ReplicatedState(broken)
-  replicated.apply(1, view(participants(1)), own)
+  replicated.apply(1, view(atVersion(1)), own)
 
   const before = replicated.snapshot()
-  const error = errorOf(() => replicated.apply(2, view(participants(2)), own))
+  const error = errorOf(() => replicated.apply(2, view(atVersion(2)), own))
   assert.match(error.message, /failed at entry 2, in migrate: no way/)
   assert.equal(replicated.snapshot(), before)
 })
@@ -205,8 +206,9 @@ test('each version applies its own variant of a command, and skips a command tha
   assert.equal(old.state, { count: 101 })
 
   const switched = startedState(third)
-  switched.apply(2, view(participants(2)), own)
+  switched.apply(2, view(atVersion(2)), own)
   const { outcomes } = switched.apply(3, body, own)
+  // Version 2 doubles its variant of the first command, 10, and has no variant of the second.
   assert.equal(
     [switched.state.counts, outcomes.map(({ type }) => type)],
     [
@@ -219,6 +221,8 @@ test('each version applies its own variant of a command, and skips a command tha
   restored.restore(switched.snapshot())
   assert.equal(restored.storedOutcomes(own), outcomes)
 })
+
+// Timers and effects that are pending during a migration
 
 const busy = defineMachine({
   name: 'busy',
@@ -262,7 +266,7 @@ test('pending timers and effects continue with the functions of the new version'
   const replicated = withPending(next, 'ring', 'call')
 
   // The timer is already due at the switch.
-  replicated.apply(3, view({ ...participants(2), timeMs: 2000 }), own)
+  replicated.apply(3, view({ ...atVersion(2), timeMs: 2000 }), own)
   replicated.apply(4, tick(2000), own)
 
   assert.equal(replicated.state.log, ['new stopped', 'new x'])
@@ -299,7 +303,7 @@ test('an earlier trial migration does not affect the result of the version switc
   const [tried, untried] = [true, false].map((hasTrial) => {
     const replicated = withPending(timed, 'ring')
     if (hasTrial) replicated.tryMigration()
-    const { events } = replicated.apply(3, view({ ...participants(2), timeMs: 9000 }), own)
+    const { events } = replicated.apply(3, view({ ...atVersion(2), timeMs: 9000 }), own)
     return { events, log: replicated.state.log, snapshot: replicated.snapshot() }
   })
 
@@ -325,7 +329,7 @@ test('an effect that is stopped by an intermediate migration still calls `done`'
   })
 
   const replicated = withPending(defineMachine({ ...idle, version: 3, previous: stopping, effects }), 'call')
-  replicated.apply(3, view(participants(3)), own)
+  replicated.apply(3, view(atVersion(3)), own)
 
   assert.equal([replicated.state.log, replicated.effects.size], [['ended'], 0])
 })
@@ -336,7 +340,7 @@ test('the result of a trial migration is discarded when another entry is applied
   replicated.tryMigration()
   replicated.apply(3, tick(1e6), own)
   const { state } = replicated
-  replicated.apply(4, view(participants(2)), own)
+  replicated.apply(4, view(atVersion(2)), own)
 
   assert.equal([replicated.state, replicated.nextTimerMs], [state, null])
 })
@@ -356,7 +360,7 @@ test('migrate can cancel the timers and effects that the new version lacks', () 
 
   assert.equal(replicated.tryMigration(), { version: 2, failure: null })
   assert.equal(replicated.snapshot(), before)
-  assert.equal(replicated.apply(3, view(participants(2)), own).failures, [])
+  assert.equal(replicated.apply(3, view(atVersion(2)), own).failures, [])
   assert.equal([replicated.nextTimerMs, replicated.effects.size, replicated.state.log], [null, 0, []])
 })
 

@@ -164,6 +164,7 @@ test('a machine can parse dates that do not depend on the local time zone', () =
     parsed.flatMap((timeMs) => [timeMs, timeMs]),
   )
 
+  // These strings would be parsed as local time.
   for (const text of [
     '2020-02-03T04:05',
     '2020-02-03 04:05',
@@ -196,7 +197,8 @@ test('a machine can use the console, and the guard is on again afterwards', () =
   const written: unknown[] = []
   const log = console.log
 
-  // A stream that writes into a pipe uses process.nextTick, too.
+  // Like a real console that writes into a pipe, this one calls process.nextTick, which a machine itself must
+  // not call.
   console.log = (...args: unknown[]) => nextTick(() => written.push(...args))
 
   try {
@@ -388,6 +390,7 @@ test('a machine can call functions of Node modules that return the same result o
     timers.clearTimeout(undefined),
   ]
 
+  // `isIP` returns the IP version.
   assert.equal(runGuarded(callPureFunctions), [6, 'x', undefined])
   assert.is(
     runGuarded(() => nodeCrypto.createHash('sha256').update('x').digest().length),

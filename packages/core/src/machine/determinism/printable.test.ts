@@ -78,6 +78,7 @@ test('the console prints tables, and the draft of a row', () => {
       state.rows.set('a', { tags: ['red'] })
       print(state)
     })
+    // The row must appear, but not `base_`, which is an internal field of an immer draft.
     match(text, /^(?!.*base_).*tags.*\[\s+'red'/s, text)
   }
 })

@@ -64,6 +64,9 @@ class Group extends TestGroup<StateOf<typeof machine>> {
     this.members(1, 2, 3)
   }
 
+  /**
+   * The outcomes that `done` received for `run`, as 'JOB RESULT', or as 'JOB STATUS' if there is no result.
+   */
   get outcomes(): readonly string[] {
     return this.replicated.state.outcomes
   }
@@ -116,6 +119,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
     return effect
   }
 
+  /** Maps the key of each effect to the node that performs it, or to `null` while it waits. */
   workers(): Record<string, number | null> {
     return Object.fromEntries(this.replicated.effects.all().map(({ key, worker }) => [key, worker]))
   }
@@ -220,6 +224,8 @@ test('a report changes nothing if it comes from a process that is not the worker
   assert.equal([group.outcomes, group.workers()], [[], { a: 2 }])
 })
 
+// Choosing a worker
+
 test('the next attempt goes to another worker if possible', () => {
   const group = new Group()
   group.offer(2)
@@ -264,16 +270,17 @@ test('an avoided node is used only if all nodes are avoided, and then the first 
   const group = new Group()
   group.offerAll(1, 2, 3)
 
-  for (const [nodeid, ...avoid] of [
+  for (const [expectedWorker, ...avoid] of [
     [3, 1, 2],
     [3, 2, 1],
     [2, 2, 3, 1],
   ]) {
     group.submit(1, 'copy', avoid)
-    assert.is(group.effect('copy').worker, nodeid)
+    assert.is(group.effect('copy').worker, expectedWorker)
     group.settle(group.effect('copy'), done(1))
   }
 
+  // A command fails unless `avoid` is a list of at most 200 node ids.
   for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)]) {
     assert.match(String(group.submit(1, 'copy', avoid).failures[0]?.error), /effects.copy.avoid/)
   }
@@ -322,6 +329,7 @@ test('a worker that loses a label keeps its effects', () => {
 test('a command fails if it starts an effect with invalid labels', () => {
   const group = new Group()
 
+  // An effect may have up to 200 labels, each a string of 1 to 200 characters.
   for (const needs of [[''], [5], ['x'.repeat(201)], Array(201).fill('x')]) {
     const { failures } = group.submit(1, 'build', ['a', ...needs])
     assert.match(String(failures[0]?.error), /labels of the effect 'build'/)
@@ -333,10 +341,12 @@ test('a command fails if it starts an effect with invalid labels', () => {
 test('the input of an effect can be nested 499 levels deep: the limit is 500, and `replica.history` adds one', () => {
   const group = new Group()
 
-  const failures = [499, 500].map((levels) => group.submit(1, 'nest', levels).failures.length)
+  const failureCounts = [499, 500].map((levels) => group.submit(1, 'nest', levels).failures.length)
 
-  assert.equal(failures, [0, 1])
+  assert.equal(failureCounts, [0, 1])
 })
+
+// Leases and lost attempts
 
 test('a worker that does not renew its lease loses all its effects, and its offer', () => {
   const group = new Group()
@@ -373,6 +383,7 @@ test('an idle worker does not have to renew its lease', () => {
 test('an effect has the outcome `lost` if its last attempt is lost', () => {
   const group = new Group()
 
+  // Each worker performs one effect at a time, and allows two attempts.
   group.offer(2, 1, 2)
   group.offer(3, 1, 2)
   group.submit(1, 'run', 'a')
@@ -391,6 +402,7 @@ test('an attempt does not count if its worker gives the effect back', () => {
 
   for (const nodeid of [2, 3, 2]) {
     assert.equal([group.effect('a').worker, group.effect('a').attempt], [nodeid, 1])
+    // A report without an outcome gives the effect back.
     group.settle(group.effect('a'), null)
   }
 })
@@ -413,6 +425,8 @@ test('a worker that leaves keeps its effects until its lease expires, and gets n
   group.members(1, 2, 3)
   assert.equal(group.workers(), { a: null, b: null })
 })
+
+// Stopping and finishing
 
 test('a stopped effect finishes immediately if it is waiting, and otherwise when its worker reports', () => {
   const group = new Group()
@@ -448,6 +462,7 @@ test('`done` can start an effect with the same key', () => {
 test('`done` can stop a waiting effect, but not one that has already finished', () => {
   const group = new Group()
 
+  // The worker performs two effects, and allows only one attempt. The `done` of 'first' stops 'a' and 'b'.
   group.offer(2, 2, 1)
   for (const job of ['first', 'a', 'b']) group.submit(1, 'run', job)
   assert.equal(group.workers(), { first: 2, a: 2, b: null })

@@ -266,6 +266,7 @@ test('only the last entries are kept, and `at` also returns the state after an e
     group.apply(tick(group.timeMs))
   }
 
+  // Entry 1 is the view. Put number N is entry 2N, and the ticks in between are not recorded.
   equal(group.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
   equal([group.history.first, group.history.last], [26, 41])
 
@@ -307,6 +308,7 @@ test('large inputs, results and state changes shorten the history', () => {
     ok(keptLarge > 4 && keptLarge < 12, `${keptLarge} times ${name}`)
   }
 
+  // The newest entry is kept even if it exceeds the limit on its own.
   is(countRetained('x'.repeat(300_000), 'touch', 'nail'), 1)
 })
 

@@ -31,8 +31,8 @@ const machine = defineMachine({
   },
 })
 
-const run = { concurrency: 1, attemptsIfLost: 1 }
-const offer = { leaseMs: 10_000, effects: { run }, labels: new Set() }
+const forgedRun = { concurrency: 1, attemptsIfLost: 1 }
+const offer = { leaseMs: 10_000, effects: { run: forgedRun }, labels: new Set() }
 
 /**
  * A group in which one effect is running, another one waits, and the times of a cron timer are not known yet.
@@ -82,9 +82,15 @@ test('a malformed offer changes nothing', () => {
 
   assertIgnored('$offer', [
     ...withEach(offer, 'leaseMs', nonsense),
-    ...withEach(offer, 'effects', [null, { run: null }, { $other: run }]),
-    ...withEach(run, 'concurrency', nonsense).map((run) => ({ ...offer, effects: { run } })),
-    ...withEach(run, 'attemptsIfLost', [Number.NaN, '1', {}]).map((run) => ({ ...offer, effects: { run } })),
+    ...withEach(offer, 'effects', [null, { run: null }, { $other: forgedRun }]),
+    ...withEach(forgedRun, 'concurrency', nonsense).map((forgedRun) => ({
+      ...offer,
+      effects: { run: forgedRun },
+    })),
+    ...withEach(forgedRun, 'attemptsIfLost', [Number.NaN, '1', {}]).map((forgedRun) => ({
+      ...offer,
+      effects: { run: forgedRun },
+    })),
     ...withEach(offer, 'labels', [undefined, null, {}, ['a'], new Set([5]), new Set(manyLabels)]),
   ])
 })
@@ -108,6 +114,7 @@ test('a metadata update is applied once, even if a later command in its entry fa
       ['$metadata', change],
       ['$drain', null],
     ],
+    // The constructor has already submitted commands 1 and 2.
     { first: 3 },
   )
 
@@ -130,6 +137,7 @@ test('a malformed report about an effect changes nothing', () => {
 
 test('a malformed process report or drain request changes nothing', () => {
   const report = { failureDetectionMs: 8_000, isStopping: false, stateBytesMax: null }
+  // A huge detection time is valid. The next test covers it.
   const times = nonsense.filter((value) => value !== 1e15)
   assertIgnored('$report', [
     ...withEach(report, 'failureDetectionMs', times),
@@ -137,10 +145,10 @@ test('a malformed process report or drain request changes nothing', () => {
     ...withEach(report, 'stateBytesMax', [undefined, -1, Number.NaN, '1', {}]),
   ])
 
-  const order = { nodeid: 1, isDraining: true }
+  const drainRequest = { nodeid: 1, isDraining: true }
   assertIgnored('$drain', [
-    ...withEach(order, 'nodeid', nonsense),
-    ...withEach(order, 'isDraining', nonsense),
+    ...withEach(drainRequest, 'nodeid', nonsense),
+    ...withEach(drainRequest, 'isDraining', nonsense),
   ])
 })
 
@@ -160,6 +168,7 @@ test('malformed cron times change nothing', () => {
     searchedMs: timer?.cron?.searchedMs,
     times: [],
   }
+  // 1e15 is a valid time, whereas 1e16 is beyond the range of a Date.
   const times = nonsense.filter((value) => value !== 1e15).map((value) => [value])
   const manyTimes = Array.from({ length: 1_000 }, (_, index) => 1e12 + index)
 

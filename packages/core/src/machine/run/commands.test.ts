@@ -32,6 +32,7 @@ test('commands can be read in any order, each time with a new copy of the input'
 })
 
 test('a batch can be a range of the commands that were sent', () => {
+  // Selects the range from index 1 up to, but excluding, index 2 of the three commands.
   const batch = new CommandBatch(bytes, 3, 1, 2)
 
   batch.prepare(0)
@@ -50,6 +51,7 @@ test('a batch is rejected if its bytes do not hold the declared number of comman
 })
 
 test('a command without a name is rejected', () => {
+  // Four zero bytes are the length prefix of an empty command.
   const batch = new CommandBatch(new Uint8Array(4), 1)
   assert.throws(
     () => batch.prepare(0),
@@ -87,6 +89,7 @@ function canBeRead(body: CommandsBody): boolean {
 
 /** Encodes one command with these values instead of a name and an input. */
 function frameValues(...values: readonly unknown[]): Uint8Array {
+  // The first four bytes are reserved for the length of the rest.
   const bytes = encodeAll(values, 4)
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, bytes.length - 4, true)
   return bytes
@@ -94,6 +97,7 @@ function frameValues(...values: readonly unknown[]): Uint8Array {
 
 test('isReadable accepts the commands that submit encodes', () => {
   assert.ok(isReadable(createBody(sent, inputs.length)))
+  // A command with variants: the input is 5 for version 1, and 6 for versions 2 and 3.
   assert.ok(isReadable(createBody(frameValues('name', 5, [1], 6, [2, 3]), 1)))
 })
 

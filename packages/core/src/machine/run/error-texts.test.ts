@@ -37,6 +37,7 @@ function defineThrowingMachine(error: Error) {
   return defineMachine({ ...previous.definition, version: 2, previous, migrate: (): object => fail() })
 }
 
+/** The command `fail` with an idempotency key. `KeyedInput` in idempotency.ts names the fields. */
 const keyed = (key: number): Submitted => ['$once', ['ann', `${key}`, null, 0, 'fail', undefined]]
 const opening = view({ participants: [process(1)] })
 
@@ -58,6 +59,7 @@ function play(State: typeof ReplicatedState, error: Error): unknown[] {
     return [replicated.digest(), restored.digest(), ...codes]
   })
 
+  // Check that the run covered every phase, and that its keys reached idempotencyBytesMax.
   assert.equal(failedPhases, new Set(phases))
   assert.ok(steps.includes('$full'))
 
@@ -84,6 +86,7 @@ test('after a snapshot, a session keeps the whole error message, and an idempote
   const joiner = new ReplicatedState(defineThrowingMachine(new Rejection('no')))
   joiner.restore(donor.snapshot())
   joiner.apply(3, commands([keyed(1)], { first: 2 }), incarnation(1))
+  // The first outcome comes from the session. The duplicate's comes from the key, which keeps 400 characters.
   assert.equal(
     joiner
       .storedOutcomes(incarnation(1))

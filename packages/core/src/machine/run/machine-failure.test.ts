@@ -93,7 +93,7 @@ test('a caller gets the error from its own replica, and a snapshot does not cont
 
 const baseDefinition = { name: 'quiet', version: 1, initial: () => ({ value: 0 }), reducers: {} }
 
-/** Returns the state after a command that throws `error`. */
+/** Applies a command that throws `error`, asserts that only the command fails, and returns the state. */
 function stateAfterThrowing(error: unknown): ReplicatedState {
   const machine = defineMachine({
     ...baseDefinition,
@@ -167,6 +167,8 @@ test('a snapshot can hold the deepest possible input, and a command fails if it 
   const state = startedState(machine)
   const wraps = Array.from({ length: 20 }, () => ['wrap'] as const)
 
+  // A value may nest 500 levels deep. `wrapped` starts at 490, so the first wrap fits and the last one does
+  // not.
   const { outcomes } = state.apply(2, commands([['keep', nested(498)], ...wraps]), one)
   assert.equal(
     [outcomes[0], outcomes[1], outcomes.at(-1)].map((outcome) => outcome?.type),

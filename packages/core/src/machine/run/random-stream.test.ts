@@ -40,6 +40,7 @@ test('fractions are spread evenly from 0 to 1', () => {
     tenths[Math.floor(fraction * 10)] = (tenths[Math.floor(fraction * 10)] ?? 0) + 1
   }
 
+  // Each tenth expects 1,000 draws. The bounds are four standard deviations away.
   for (const count of tenths) assert.ok(count > 880 && count < 1120, String(tenths))
 })
 

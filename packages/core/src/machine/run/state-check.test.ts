@@ -236,6 +236,7 @@ test('checkDraft rejects a long array with holes, but accepts many new items', (
     return draft
   }
 
+  // Only an array that grows by more than 10,000 items is checked for holes.
   checkDraft(createChangedDraft((list) => list.push(...Array(20_000).fill(1))))
 
   const far = createChangedDraft((list) => {

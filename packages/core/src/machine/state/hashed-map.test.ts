@@ -24,6 +24,7 @@ test('the fingerprint depends on the values, and not on their history', () => {
 
 test('a fingerprint visits only the changed values', () => {
   let visited = 0
+  // The callback counts the values that are hashed, and returns each one unchanged.
   const map = new HashedMap<Pair>((pair) => [visited++, pair][1])
   for (let index = 0; index < 100; index++) map.put(`${index}`, [`${index}`, 0])
   map.fingerprint()
@@ -31,6 +32,7 @@ test('a fingerprint visits only the changed values', () => {
   map.put('7', ['7', 1])
   map.fingerprint()
 
+  // The 100 initial values, and then the old and the new value of '7'.
   assert.is(visited, 102)
 })
 

@@ -41,6 +41,10 @@ interface KeyOptions {
   readonly sequence?: number
 }
 
+/**
+ * Wraps a command with an idempotency key (see `KeyedInput`). A sum of the input and the name's length stands
+ * in for the command's digest.
+ */
 const keyed = (
   key: string,
   name: string,
@@ -103,6 +107,7 @@ test('a key is scoped to its client, and cannot be reused for a different comman
   const reused = 'KeyReused unapplied'
 
   assert.equal(group.send([keyed('nk', 'add', 1), keyed('nk', 'add', 2)]), [1, reused])
+  // 'ann' + 'nk' and 'annn' + 'k' would collide if client and key were simply concatenated.
   assert.equal(group.send([keyed('nk', 'add', 2), keyed('k', 'add', 1, { client: 'annn' })]), [reused, 2])
 })
 
@@ -112,6 +117,7 @@ test('a key without a deadline is kept for the configured time, and an idle grou
 
   group.send([keyed('k'.repeat(255), 'add', 1)])
   assert.equal(group.send([keyed('k'.repeat(255), 'add', 1)], { timeMs: 61_000 }), [1])
+  // The key expires at 61,000, and an idle group waits another 10 s before it drops expired keys.
   assert.is(group.replicated.nextTimerMs, 71_000)
 
   group.apply(tick(71_000))
@@ -125,11 +131,14 @@ test('a command with a deadline is never applied twice, however late the duplica
   const applied = keyed('a', 'add', 1, { notAfterMs: 5000 })
   const lost = keyed('b', 'add', 1, { notAfterMs: 5000 })
 
+  // A key is kept for 10 s after its deadline. Until 15,000, a missing key therefore proves that the command
+  // was not applied. The first entry after that drops the key.
   assert.equal(group.send([applied], { timeMs: 5000 }), [1])
   assert.equal(group.send([applied, lost], { timeMs: 5001 }), [1, 'CommandExpired unapplied'])
   assert.equal(group.send([applied, lost], { timeMs: 15_000 }), [1, 'CommandExpired unapplied'])
   assert.equal(group.send([applied, lost], { timeMs: 15_001 }), [1, 'CommandExpired unknown'])
   assert.equal(group.send([applied], { timeMs: 15_001 }), ['CommandExpired unknown'])
+  // A deadline may be at most a day ahead.
   assert.equal(group.send([keyed('c', 'add', 1, { notAfterMs: 1e12 })]), ['InvalidInput unapplied'])
   assert.is(group.replicated.state.sum, 1)
 })
@@ -138,6 +147,7 @@ test('a client at its limit cannot add keys, but keeps its existing ones', () =>
   const group = new Group()
   const send = (key: number, timeMs = 1000) => group.send([keyed(`${key}`, 'add', 1)], { timeMs })[0]
 
+  // Eight keys use up the machine's idempotencyBytesMax.
   const full = 'TooManyKeys unapplied'
   assert.equal(
     [1, 2, 3, 4, 5, 6, 7, 8, 9].map((key) => send(key)),
@@ -211,10 +221,13 @@ test('a rejection is forgotten only if every submission in its entry names the c
   group.send([['add', 5]])
 
   const rejected = ['too-low', { sum: 0 }]
+  // Only 'a' was forgotten, so it runs again and succeeds. The second round gets its remembered result.
   for (const _ of [1, 2]) {
     assert.equal(group.send([...'abcd'].map((key) => take(key))), [4, rejected, rejected, rejected])
   }
 })
+
+// With sequence numbers, one key serves as a client id for a series of commands (R10.12).
 
 const numbered = (sequence: number, by = 1, options: KeyOptions = {}) =>
   keyed('id', 'add', by, { sequence, notAfterMs: 5000, ...options })

@@ -147,6 +147,7 @@ test('a stall postpones leases, but no other timers', () => {
   group.set('later', { afterMs: 8_500 })
   group.advance(3_500)
   group.stall(4_500)
+  // The first 500 ms of a stall count against a lease, so this one is postponed by 4,000 ms.
   equal(
     [...listTimers(group.replicated, '')].map(({ key, dueMs }) => `${key} ${dueMs}`),
     ['later 8500', 'lease 9000'],
@@ -166,8 +167,11 @@ test('stall time survives snapshots and migrations, including a stall just befor
   group.set('a', { ttlMs: 5_000 })
   group.stall(8_000)
   group.restart()
+  // The first TICK was due at 2,500, and a stall is measured from one second earlier. The lease gains those
+  // 6,500 ms, less the 500 ms that count against it.
   is(group.expiry('a'), 11_000)
 
+  // A stall that ends with a new epoch is added in full.
   group.nowMs += 10_000
   group.install(2)
   is(group.expiry('a'), 21_000)
@@ -199,6 +203,8 @@ testRule(
   'an abandoned lease expires however slow the commits are',
   'slow-commits-stop-leases',
   (Replicated) => {
+    // A commit counts as a stall from 1,500 ms on: the TICK interval of one second, plus a threshold of 500
+    // ms.
     for (const commitMs of [1_499, 1_500, 1_600, 5_000, 60_000]) {
       const group = new Group(Replicated)
 
@@ -231,7 +237,8 @@ test('under random stalls, a lease lasts at least its TTL, and at most its TTL p
       const kind = choose(5)
 
       if (kind === 0) {
-        // Up to one pulse before the stall counts as a part of it.
+        // A stall is measured from one second before the missed TICK, so a lease can gain up to a second more
+        // than `ms`.
         for (const bound of bounds.values()) bound.max += ms + 1_000
         group.stall(ms)
         group.advance(0)

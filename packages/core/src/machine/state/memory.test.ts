@@ -122,6 +122,7 @@ test('`clear` frees the memory of a table, unless it is undone', () => {
 
   const codes = group.send([
     ['row', 'a'],
+    // With `true`, the command rejects after it has cleared the table.
     ['clear', true],
     ['row', 'b'],
     ['clear', false],
@@ -143,6 +144,7 @@ test('timers and commands with `allowGrowth` can grow a full state', () => {
     ['result', 'result', 'memory-full'],
   )
 
+  // Node 2 lowers the limit to one byte.
   group.report(2, 1)
   assert.equal(group.apply(tick(5_000)).failures, [])
   assert.is((group.replicated.state as { rows: Table<string> }).rows.size, 2)
@@ -163,6 +165,7 @@ testRule(
     const group = new Group(200, State)
 
     group.report(1, 300)
+    // Node 3 is a learner, so its lower limit does not count.
     group.report(3, 100)
     assert.is(group.replicated.memory.bytesMax, 200)
 
@@ -170,12 +173,14 @@ testRule(
     group.apply({ ...alone, voters: { nodeids: [1, 2], policy: 'majority' } })
     assert.is(group.replicated.memory.bytesMax, 200)
 
+    // In this view, node 2 is no longer a voter.
     group.apply(alone)
     assert.is(group.replicated.memory.bytesMax, 300)
   },
 )
 
 test('users are rejected while other callers still have room', () => {
+  // Users may fill 80% of each limit.
   for (const [kind, bytesMax, count, code] of [
     ['row', 100_000, 8, 'memory-full'],
     ['timer', 1e9, 80, 'too-many-timers'],
@@ -190,7 +195,10 @@ test('users are rejected while other callers still have room', () => {
   }
 })
 
-/** A command whose result has 100 kB. */
+/**
+ * A command whose result has 100 kB, with an idempotency key. `KeyedInput` in idempotency.ts names the
+ * fields.
+ */
 const keyed = (client: string, key: string, isOperator = false): Submitted => [
   '$once',
   [client, key, null, 0, 'echo', 10, null, 0, isOperator],
@@ -201,6 +209,7 @@ testRule(
   'the idempotency keys of users, of operators and of other clients have separate totals',
   'keys-without-total',
   (State) => {
+    // Each pool gets a quarter of the limit: 5 MB, or 50 results.
     const group = new Group(20e6, State)
 
     assert.equal(
@@ -231,6 +240,7 @@ testRule(
 
 test('each client leaves as much key space free for other clients as it uses', () => {
   const group = new Group(20e6)
+  // The pool holds 50 results, and each client gets half of the remaining space.
   assert.equal(
     ['ann', 'bob', 'cy'].map((client) => group.fill((key) => keyed(client, key))[0]),
     [25, 13, 6],

@@ -228,6 +228,7 @@ function applyWithPauses(replicated: ReplicatedState, body: EntryBody, drawCostM
   let workMs = 0
   const pacer = new Pacer(() => (workMs += drawCostMs()))
 
+  // No process has incarnation 99, so none of the commands are this replica's own.
   for (const _ of replicated.applyInSteps(replicated.index + 1, body, incarnation(99), pacer)) {
     assert.equal(observe(), before)
     countOutcomes(['entry paused'])
@@ -245,9 +246,10 @@ function assertSameTimersAndSessions(
   assert.is(replicated.nextTimerMs, timersMs.length === 0 ? null : Math.min(...timersMs), label)
   assert.is(replicated.timeMs, naive.timeMs, label)
 
-  for (const nodeid of [1, 2, 3, 11, 12, 13]) {
-    const session = naive.sessions.find(({ origin }) => origin === nodeid)
-    assert.is(replicated.session(incarnation(nodeid)), session?.index ?? 0, label)
+  // The incarnations that `RandomLog` uses for nodes 1 to 3.
+  for (const life of [1, 2, 3, 11, 12, 13]) {
+    const session = naive.sessions.find(({ origin }) => origin === life)
+    assert.is(replicated.session(incarnation(life)), session?.index ?? 0, label)
   }
 }
 

@@ -115,7 +115,9 @@ test('an invalid snapshot causes the same error whole or in chunks, and leaves t
     newer.snapshot(),
     ledger.replicated.snapshot().subarray(0, -1),
     Buffer.concat([ledger.replicated.snapshot(), Uint8Array.of(1)]),
+    // The tag of a float64, without its eight bytes.
     Uint8Array.of(0x85),
+    // An outdated snapshot format.
     encode(['quorate-state', 1, 'ledger', 1, {}, {}]),
   ]
 
@@ -159,6 +161,7 @@ test('a snapshot that is damaged or belongs to another machine is rejected, and 
   const snapshot = new ReplicatedState(other).snapshot()
 
   assert.is(errorOf(() => ledger.replicated.restore(snapshot)).code, 'WrongMachine')
+  // An integer instead of a snapshot, a truncated float64, and a truncated snapshot.
   for (const damaged of [
     new Uint8Array([1]),
     new Uint8Array([0x85]),

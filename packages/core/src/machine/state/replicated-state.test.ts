@@ -128,6 +128,7 @@ test('random numbers are equal on every replica, even after rejections, and diff
   assert.equal(second.results(...sent), drawn)
 
   const all = [...drawn, ...first.results(['draw'])].map((draw) => JSON.stringify(draw))
+  // Four different draws, and the outcome 'rejected'.
   assert.is(new Set(all).size, 5)
 })
 
@@ -159,6 +160,7 @@ test('logs with the same prefix draw different random numbers after different VI
     return [before, ...ledger.results(['draw'])]
   })
 
+  // The draws are equal before the views, and differ after them.
   assert.equal(draws[0]?.[0], draws[1]?.[0])
   assert.not.equal(draws[0]?.[1], draws[1]?.[1])
 })
@@ -210,6 +212,7 @@ test('revisions increase with every command, even across a snapshot', () => {
     seen,
     [...new Set(seen)].sort((a, b) => a - b),
   )
+  // Three commands that were not rejected, and one timer.
   assert.is(seen.length, 4)
   assert.is(restored.digest(), replicated.digest())
 })
@@ -235,6 +238,7 @@ test('ctx can be destructured', () => {
   const { events } = replicated.apply(2, commands([['look']]), process(1).incarnation)
 
   assert.equal(events, [2])
+  // An id has 36 characters, and `random` adds a fraction.
   assert.ok(replicated.state.seen > 36)
 })
 
@@ -323,6 +327,7 @@ test('a large command updates the state fingerprint immediately, so that the nex
   const add = (index: number, text: string) => () =>
     void replicated.apply(index, commands([['add', text]], { first: index - 1 }), one)
   const baseline = countReads(add(2, 'x'))
+  // The fingerprint is updated after every 4 MiB of commands, which reads all 1,000 watched items.
   assert.ok(countReads(add(3, 'x'.repeat(5e6))) >= baseline + 1000)
   assert.ok(countReads(() => void replicated.digest()) < 1000)
 })

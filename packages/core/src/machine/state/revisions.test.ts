@@ -47,6 +47,8 @@ test('revisions start at the time in microseconds, and jump to it only in a new 
     ),
   )
 
+  // Each row is [revision, firstRevision], relative to the start. Generation 7 starts after 2 ms, or 2,000
+  // microseconds.
   equal(offsets, [
     [2, 1],
     [2001, 2001],
@@ -61,6 +63,7 @@ testRule(
   (State) => {
     // The clocks may have been wrong when the group started. They are right from the backup on.
     for (const aheadMs of [0, -yearMs, yearMs]) {
+      // Each of the four bits of `restores` says whether that step starts from the backup.
       for (let restores = 0; restores < 16; restores++) {
         const { replicated, install } = start(State)
         let last = install(0, minuteMs, aheadMs)
@@ -89,6 +92,7 @@ testRule(
   'a force skips the lost revisions even if the clock was reset',
   'revisions-trust-clock',
   (State) => {
+    // If the clock cannot be trusted, a force skips 2 ** 32 revisions.
     ok(start(State).install(1, 0, -yearMs) > 1000 * startMs + 4e9)
   },
 )

@@ -105,6 +105,9 @@ test('a session and a naive model apply the same commands for random proposals',
   }
 })
 
+// The session table. Sessions are listed as 'INCARNATION since INDEX', with the index of the entry that
+// opened them.
+
 const one = process(1)
 const two = process(2)
 const three = process(3)
@@ -189,6 +192,8 @@ test('beyond the limit, the processes that have been absent longest lose their s
   assert.equal(sessions(), ['2 since 1', '3 since 3'])
 })
 
+// Membership changes
+
 const learner = process(3, 3, 'learner')
 
 test("a member's role follows the voter set, even if the member does not participate", () => {
@@ -237,6 +242,8 @@ test('a member leaves with the reason in the VIEW entry, or with node-lost if th
   assert.equal(reasonWith([{ ...two, incarnation: learner.incarnation, reason: 'left' }]), ['node-lost'])
   assert.equal(reasonWith([]), ['node-lost'])
 })
+
+// Sessions in a replicated state
 
 test('a repeated command is applied once and gets its original response again', () => {
   const ledger = new Ledger()

@@ -63,6 +63,7 @@ testRule(
       [[7, 8, 9, null, null], 7],
     ] as const) {
       for (const unitMs of [1000, -1000]) {
+        // `&&` leaves `null` as it is, and keeps 0 from becoming -0.
         const body = withClocks(...clocks.map((ahead) => ahead && ahead * unitMs))
         equal(collectOffsets(State, body), [expected && expected * unitMs], `${clocks} times ${unitMs}`)
       }

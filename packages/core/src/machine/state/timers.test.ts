@@ -40,6 +40,7 @@ test('timers fire in time order, with ties broken by scheduling order', () => {
     schedule(timers, key, atMs)
   }
 
+  // The argument 0, here and below, is the offset of the time of day from cluster time.
   assert.is(timers.nextMs(0), 10)
   assert.equal(keys(timers.due(30, 0)), ['b', 'a', 'c'])
   assert.equal(keys(timers.all()), ['b', 'a', 'c', 'd'])
@@ -148,6 +149,8 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
   assert.is(buffer.byteLength, length)
 })
 
+// Timers in a replicated state
+
 test('no type of entry moves cluster time backwards', () => {
   const ledger = new Ledger()
 
@@ -179,6 +182,7 @@ test('a timer that schedules itself for the current time fires once per entry', 
   ledger.apply(tick(1000))
   ledger.apply(tick(1000))
 
+  // The command adds 1, and so does each of the two ticks.
   assert.is(ledger.total, 3)
 })
 
@@ -283,6 +287,8 @@ test('a command that schedules too many timers is rejected, and the other comman
   )
   assert.is(replicated.state.planned, 2)
 })
+
+// Listing timers
 
 test('timesOf returns times of day, even for a timer on cluster time', () => {
   const timers = new Timers()

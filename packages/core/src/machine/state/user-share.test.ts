@@ -95,6 +95,10 @@ const define = (timersMax: number) => ({
 })
 
 class Group extends TestGroup {
+  /**
+   * The `dueAt` of each chain that has finished, or `null` if a command finished it. Cluster time starts at
+   * 1,000.
+   */
   readonly finished: unknown[] = []
 
   constructor({ State = ReplicatedState, timersMax = 200, stateBytesMax = 400_000 } = {}) {
@@ -138,7 +142,7 @@ class Group extends TestGroup {
     for (let left = count; left > 0; left--) this.send(['follow', plan], name)
   }
 
-  /** Starts as many effects as users may have. */
+  /** Starts as many effects as users may have: 80% of effectsMax. */
   fillEffects(): void {
     this.start('user:bob', { chain: [], load: 'effects' }, 16)
     this.finished.length = 0
@@ -326,6 +330,7 @@ testRule(
     group.start('user:ann', { chain: ['after'], load: 'effects' }, 250)
     group.pass(1_000)
     calls = 0
+    // Three seconds take three TICKs, with one call each.
     equal([group.pass(3_000), calls], [3, 3])
 
     group.start('user:bob', { chain: ['after'] })
@@ -352,6 +357,7 @@ test("a user's timer that exceeds the share on its own fails once, however full 
       const label = `${load} beside ${others} others`
       const group = new Group({ stateBytesMax: 1e9 })
       group.start('user:bob', { chain: [], load }, others)
+      // The share has room for 16 loads.
       group.start('user:ann', { chain: ['after'], load, times: 17 })
 
       const { replicated } = group

@@ -1,5 +1,8 @@
 // Tables in the state of a machine: who can write into them, where they may be placed, and how their changes
 // are undone.
+//
+// A new `BoxOffice` already has the seats 'z9' and 'node 1'. Its command `sell` returns the number of seats,
+// and rejects after its write if the holder is 'nobody'.
 
 import { isDraft } from 'immer'
 import { suite } from 'uvu'
@@ -107,9 +110,11 @@ test('a rejection undoes clear(), even between other writes', () => {
   assert.is(office.replicated.digest(), untouched.replicated.digest())
   assert.equal(office.keys, ['node 1', 'z9'])
 
+  // A failure undoes clear(), too.
   const clear: Act = ({ seats }) => seats.clear()
   assert.match(errorOf(() => office.act(clear, crash)).message, /a bug/)
 
+  // A successful clear() affects neither an earlier state nor a snapshot that was captured before it.
   const encoder = office.replicated.captureSnapshot()
   office.act(clear)
   assert.equal([office.keys, state.seats.size], [[], 2])
@@ -220,6 +225,7 @@ test('a command fails if it creates, moves, removes or returns a table', () => {
     }
   }
 
+  // A table cannot be the input of a command either.
   assert.match(
     errorOf(() => encodeCommand('sell', new Table())).message,
     /'sell'.*is a Table, which can only/,

@@ -136,6 +136,8 @@ for (const [name, act, message] of mistakes) {
 }
 
 const one = incarnation(1)
+
+/** Unless this is 0, the index function `status` changes the job's date, which the guard must detect. */
 let addedMs = 0
 
 const scheduler = defineMachine({
@@ -248,6 +250,7 @@ test('a restored table has its indexes', () => {
   const restored = new ReplicatedState(scheduler)
 
   restored.restore(replicated.snapshot())
+  // `startScheduler` has used the command numbers 1 and 2.
   nextNumbers.set(restored, 3)
   for (const replica of [replicated, restored]) submit(replica, ['add', ['c', job('failed')]])
 
@@ -298,6 +301,7 @@ for (const [name, machine] of Object.entries({
 })) {
   test(`after a migration ${name}, a table has the indexes of the new version`, () => {
     type State = { readonly jobs: ReadonlyTable<unknown, { status: string }> }
+    // Returns the rows under the index key of version 1, and those under the index key of version 2.
     const find = ({ jobs }: State) => ['old', 'older!'].map((status) => keysOf(jobs.where('status', status)))
 
     const replicated = new ReplicatedState<State>(machine)

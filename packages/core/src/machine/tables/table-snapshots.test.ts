@@ -34,7 +34,8 @@ function decodeTable(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
 }
 
 /**
- * An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values.
+ * An encoded table: its kind, the count, the two halves of the hash, its estimated memory, and then
+ * alternating keys and values.
  */
 const golden = '90038419096ac88453e4e50684c400000086000086026131028604f09f988002'
 
@@ -61,6 +62,7 @@ test('the encoded form of a table has not changed', () => {
   const table = createTree('a1', '', '😀')
   const bytes = hex(encodeTable(table))
 
+  // The kind of a table, 0x90, and the count.
   assert.is(bytes.slice(0, 4), '9003')
   assert.is(bytes, golden)
 })
@@ -86,6 +88,7 @@ test('encode and decode reject tables, which only snapshots can contain', () => 
   for (const chunk of [bytes, bytes.subarray(0, 1)]) {
     const { code, message } = errorOf(() => decode(chunk))
     assert.is(code, 'Malformed')
+    // 144 is 0x90, the kind of a table.
     assert.match(message, /no value starts with 144/)
   }
 
@@ -93,16 +96,17 @@ test('encode and decode reject tables, which only snapshots can contain', () => 
 })
 
 test('damaged tables are rejected', () => {
-  const head = (...numbers: unknown[]) => [Uint8Array.of(0x90), ...numbers.map(encode)]
+  // The fields follow the same layout as in `golden`: four numbers, and then keys and values.
+  const tableParts = (...fields: unknown[]) => [Uint8Array.of(0x90), ...fields.map(encode)]
   const damaged: readonly (readonly [Uint8Array[], RegExp])[] = [
-    [head(2, 0, 0, 0, 'b', 1, 'a', 1), /the keys of a table are out of order/],
-    [head(2, 0, 0, 0, 'a', 1, 'a', 1), /the keys of a table are out of order/],
-    [head(1, 0, 0, 0, 5, 1), /a key is not a string/],
-    [head(-1, 0, 0, 0), /a count is below 0/],
-    [head(1, 'x', 0), /a table starts without four integers/],
-    [head(0.5, 0, 0, 0), /a table starts without four integers/],
-    [head(2, 0, 0, 0, 'a', 1), /they end too early/],
-    [head(0, 0, 0, 0, 'a'), /left over/],
+    [tableParts(2, 0, 0, 0, 'b', 1, 'a', 1), /the keys of a table are out of order/],
+    [tableParts(2, 0, 0, 0, 'a', 1, 'a', 1), /the keys of a table are out of order/],
+    [tableParts(1, 0, 0, 0, 5, 1), /a key is not a string/],
+    [tableParts(-1, 0, 0, 0), /a count is below 0/],
+    [tableParts(1, 'x', 0), /a table starts without four integers/],
+    [tableParts(0.5, 0, 0, 0), /a table starts without four integers/],
+    [tableParts(2, 0, 0, 0, 'a', 1), /they end too early/],
+    [tableParts(0, 0, 0, 0, 'a'), /left over/],
   ]
 
   for (const [parts, message] of damaged) {
@@ -127,6 +131,7 @@ test('the encoded form of a snapshot without tables has not changed', () => {
   restored.restore(Buffer.from(tableless, 'hex'))
   assert.is(restored.digest(), replicated.digest())
 
+  // Snapshots in an older or a newer format are rejected.
   for (const [format, expected] of [
     [15, 'VersionTooOld'],
     [17, 'VersionTooNew'],
@@ -152,6 +157,7 @@ test('a chunk reads only as much of a table as it needs', () => {
   }
 
   const table = new Counted()
+  // Each row is encoded in 100 bytes.
   for (let index = 1000; index < 9999; index++) table.set(copyRow(`k${index}`, 'x'.repeat(91)), unlogged)
   const encoder = new ChunkEncoder(table)
   assert.is(readCount, 0)
@@ -203,9 +209,9 @@ test('a restored table can be read, saved and changed in any order', () => {
     assert.is(restored.snapshot().get('k1003'), value)
     assert.is(hex(encodeTable(restored)), bytes, 'after one value was read')
 
-    const log: (() => void)[] = []
-    restored.set(copyRow('k1004', 'other'), { record: (undo) => void log.push(undo) })
-    log[0]?.()
+    const undoSteps: (() => void)[] = []
+    restored.set(copyRow('k1004', 'other'), { record: (undo) => void undoSteps.push(undo) })
+    undoSteps[0]?.()
     restored.set(copyRow('k1005', large(6)), unlogged)
     restored.set(copyRow('k1005', large(5)), unlogged)
     assert.equal([restored.hash], [table.hash])
@@ -365,6 +371,7 @@ test('a write into a table changes the digest, even if the rest of the state is 
   const restored = new BoxOffice()
   restored.replicated.restore(office.replicated.snapshot())
   office.act(({ seats }) => seats.delete('a1'))
+  // Repeats the deletion, which is the latest function in `acts`, on the restored replica.
   restored.apply(commands([['act', acts.length - 1]], { first: 3, lowest: 3 }))
   assert.is(restored.replicated.digest(), office.replicated.digest())
 

@@ -33,6 +33,7 @@ test('prefix returns all keys that start with a string, even if it is the highes
   assert.equal(keysOf(createTable().prefix('a1', { reverse: true })), ['a10', 'a1'])
   assert.equal(keysOf(createTable().prefix('\uffff')), ['\uffff', '\uffff\uffff'])
   assert.equal(keysOf(createTable().prefix('', { limit: 3 })), sorted.slice(0, 3))
+  // This is the first half of the emoji's surrogate pair.
   assert.equal(keysOf(createTable().prefix('\ud83d')), ['😀'])
 })
 
@@ -156,12 +157,14 @@ test('update changes a value in place or replaces it', () => {
     table.update('b', (value) => (value as number) + 1),
     2,
   )
+  // A missing key is not created.
   assert.is(
     table.update('c', () => 1),
     undefined,
   )
   assert.is(table.size, 2)
 
+  // A callback that throws changes nothing.
   assert.throws(() =>
     table.update('a', (value) => {
       ;(value as { list: number[] }).list.push(3)
@@ -266,6 +269,7 @@ test('changesSince returns the entries that differ from an earlier version, in t
   const earlier = new Table<object>(many)
   const later = new Table<object>(earlier)
 
+  // 'k12001' gets a value that equals its old one, which is not a change.
   later.set('k12000', { at: 'other' }).set('k12001', { at: 2001 }).set('k', {}).set('z', {})
   later.delete('k14999')
 
@@ -286,6 +290,7 @@ test('changesSince returns the entries that differ from an earlier version, in t
 test('count is correct in a deep tree, after deletions, and for a copy that shares its nodes', () => {
   const keyAt = (index: number): string => `${index}`.padStart(5, '0')
   const table = new Table(Array.from({ length: 5_000 }, (_, index) => [keyAt(index), index] as const))
+  // `indexedBy` returns a copy that shares the tree's nodes.
   const before = table.indexedBy({})
   for (let index = 0; index < 5_000; index++) {
     if (index % 7 !== 0 && index % 1_000 > 100) table.delete(keyAt(index))
@@ -336,6 +341,7 @@ test('no table method selects a row for a value that is not a key', () => {
     }
   }
 
+  // Fails if `Table` gets a method that this test does not cover.
   const withoutKey = ['constructor', 'size', 'clear', 'first', 'last', 'indexedBy', 'changesSince', 'toJSON']
   assert.equal(
     [...Object.keys(uses), ...withoutKey].sort(),

@@ -435,6 +435,7 @@ class Run {
     assert.equal(plain(this.#replicated.state), plainNaive(this.#naive.state), this.#where)
 
     this.#checkChanges(before)
+    // No process has incarnation 99, so none of the commands are the follower's own.
     this.#follower.apply(index, body, incarnation(99))
     assert.is(this.#follower.digest(), this.#replicated.digest(), this.#where)
 

@@ -186,6 +186,7 @@ test('a huge change affects all readers of its table, and no others', () => {
   }
 
   source.write(({ other }) => {
+    // `Readers` examines at most 10,000 writes to a table.
     for (let key = 0; key <= 10_000; key++) other.set(`${key}`, 0)
     other.set('z', 0)
   })
@@ -260,7 +261,7 @@ test('the ids of selections differ by table, index and bounds', () => {
   is(Selection.of(rows.prefix('1'))?.id, Selection.of(rows.range({ from: '1', below: '2' }))?.id)
 })
 
-test('Selection.of rejects a query with a limit, and a newly created table', () => {
+test('Selection.of rejects a query with a limit and a newly created table, and returns null for other values', () => {
   const { rows } = new RandomState(1, 1).state
 
   for (const value of [rows.prefix('a', { limit: 1 }), new Table()]) {
