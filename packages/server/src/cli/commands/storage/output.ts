@@ -1,5 +1,5 @@
 // The results of the storage commands and their human-readable form. `inspect` prints the fields of the
-// storage record under their protocol names, which docs/protocol.md explains.
+// storage record under their protocol names, which docs/protocol explains.
 
 import {
   asJson,
