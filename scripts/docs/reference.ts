@@ -46,8 +46,10 @@ export async function generateReference(): Promise<Map<string, string>> {
   const files = new Map(
     Object.entries(pages).map(([name, text]) => [`docs/reference/${name}.md`, `${notice}\n\n${text}\n`]),
   )
-  files.set('docs/reference/public-api.txt', describePublicApi())
   files.set(clientTypesPath, await generateClientTypes(node.url))
+
+  // This comes after all requests, because on a busy host it blocks until their idle connection times out.
+  files.set('docs/reference/public-api.txt', describePublicApi())
 
   return files
 }
