@@ -162,7 +162,11 @@ test('a dead host interrupts no work on other hosts, before or after the token t
       ...(index % 2 === 0 && { lock: job }),
     })
     await client.run(job)
-    await waitUntil(() => listStarted('work-').length === 2 * (index + 1), `${lock} and ${job} have begun`)
+    await waitUntil(
+      () => listStarted('work-').length === 2 * (index + 1),
+      () =>
+        `${lock} and ${job} have started. So far: ${listStarted('work-')}\n${messages.join('')}${readLogs()}`,
+    )
   }
 
   const sessions = async () =>
