@@ -73,7 +73,7 @@ export class FreshReads {
   async #createUniqueKey(client: StoreClient): Promise<void> {
     const key = `${sharedKey}/${randomUUID()}`
 
-    // Nobody else knows the key, so the condition can only fail if the group applies a retried put again.
+    // Only this client knows the key, so the condition fails only if the group applies a retried put again.
     await client.put(key, '', { condition: 'absent' }).catch((error) => {
       if (error.code !== 'revision-mismatch') throw error
       this.#journal.addViolation(`The put of '${key}' was applied twice.`)

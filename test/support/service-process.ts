@@ -37,7 +37,7 @@ export const reportTo = (
   { id }: ClusterNode,
 ): Pick<ServiceOptions, 'note' | 'onCrash'> => ({
   note: (line) => void journal.note(`service ${id}: ${line}`),
-  onCrash: (cause) => journal.addViolation(`The service on node ${id} ended by itself: ${cause}`),
+  onCrash: (cause) => journal.addViolation(`The service on node ${id} exited unexpectedly: ${cause}`),
 })
 
 export class ServiceProcess implements ControlledProcess {

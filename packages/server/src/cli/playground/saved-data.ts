@@ -161,12 +161,12 @@ export class SavedData {
    * directories first proves that no other process is using them.
    */
   async #compact(typeConflict?: string): Promise<void> {
-    const storages: Storage[] = []
+    const backends: Storage[] = []
 
     try {
-      for (const node of nodeids) storages.push(await openStorage({ path: this.#nodeDirectory(node) }))
+      for (const node of nodeids) backends.push(await openStorage({ path: this.#nodeDirectory(node) }))
 
-      const contents = await Promise.all(storages.map((storage) => storage.load()))
+      const contents = await Promise.all(backends.map((storage) => storage.load()))
       const newest = contents
         .filter((stored) => stored !== null)
         .sort(compareLogs)
@@ -180,12 +180,12 @@ export class SavedData {
 
       // Overwrite the source last, so that it still has the newest log if we are interrupted.
       const sourceIndex = contents.indexOf(newest)
-      const otherIndexes = [...storages.keys()].filter((index) => index !== sourceIndex)
+      const otherIndexes = [...backends.keys()].filter((index) => index !== sourceIndex)
       for (const index of [...otherIndexes, sourceIndex]) {
-        await writeSnapshot(storages[index] as Storage, nodeids[index] as number, newest, snapshot)
+        await writeSnapshot(backends[index] as Storage, nodeids[index] as number, newest, snapshot)
       }
     } finally {
-      await Promise.all(storages.map((storage) => storage.close()))
+      await Promise.all(backends.map((storage) => storage.close()))
     }
   }
 }

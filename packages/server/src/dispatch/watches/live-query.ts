@@ -7,8 +7,8 @@
 // states.
 //
 // Listings and diffs can be long, so the feed records its progress in a `Transfer` and can pause after any
-// row. A slow listing may even outlast the history. It is then interrupted by a diff, which moves the client
-// to a newer state from which the listing continues.
+// row. A slow listing may even fall behind the history. It is then interrupted by a diff, which moves the
+// client to a newer state from which the listing continues.
 
 import { createHash } from 'node:crypto'
 import { Selection } from '@quorate/core/internal'

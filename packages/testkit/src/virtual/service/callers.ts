@@ -155,7 +155,7 @@ export class Callers<S extends AnyService> {
     return () => (Date.now() < expiresAtMs ? firstToken : secondToken)
   }
 
-  /** Nobody awaits this loop, so an error becomes an unhandled rejection, which fails the run. */
+  /** This loop is not awaited, so an error becomes an unhandled rejection, which fails the run. */
   async #keepActing(actor: Actor<S>): Promise<void> {
     while (!this.#state.isTimeUp) {
       await this.#act(actor)
