@@ -146,8 +146,12 @@ export interface Entry extends Unchained {
 
 /** Computes an entry's chain from its payload and the chain of the previous entry. */
 export function chainAfter(previous: Chain, payload: Uint8Array): Chain {
+  return extendChain(previous, digestOf(payload))
+}
+
+/** Like `chainAfter`, for a caller that already has the payload's digest. */
+export function extendChain(previous: Chain, digest: number): Chain {
   const scrambled = scramble(previous)
-  const digest = digestOf(payload)
   return join53(highBits(scrambled) ^ highBits(digest), scrambled ^ digest) as Chain
 }
 

@@ -6,11 +6,13 @@
 // can adopt the epoch (epoch.ts). Committed entries and snapshots take effect as soon as they arrive, so that
 // a membership change does not undo the progress made so far. See "Catching up" in docs/protocol.
 
+import { digestOf } from '../digest.ts'
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import {
   beginning,
   type Chain,
   chainAfter,
+  extendChain,
   type Index,
   type Position,
   type Unchained,
@@ -110,8 +112,10 @@ export function onEntries(state: State, from: Process, chunk: EntriesMessage): v
 
   for (const { payload, body } of newEntries) {
     recordFetched(state, from, payload)
-    joiner.tail.push({ body, payload })
-    joiner.at = { index: joiner.at.index + 1, chain: chainAfter(joiner.at.chain, payload) }
+
+    const digest = digestOf(payload)
+    joiner.tail.push({ body, payload, digest })
+    joiner.at = { index: joiner.at.index + 1, chain: extendChain(joiner.at.chain, digest) }
   }
   commitFetched(state, joiner, chunk.commit)
 
@@ -199,13 +203,13 @@ function commitFetched(state: State, joiner: JoinerState, donorCommit: Index): v
   archiveIfEarlier(state, install)
 
   const committed = tail.splice(0, end - beforeTail)
-  for (const [offset, { body, payload }] of committed.entries()) {
+  for (const [offset, { body, payload, digest }] of committed.entries()) {
     const index = beforeTail + offset + 1
-    const chain = chainAfter(state.log.chainAt(index - 1) as Chain, payload)
+    const chain = extendChain(state.log.chainAt(index - 1) as Chain, digest)
     if (state.log.chainAt(index) === chain) continue
 
     truncateConflicting(state, index)
-    state.log.append(body, payload)
+    state.log.append(body, payload, digest)
   }
 
   joinGroup(state, install)
@@ -326,8 +330,8 @@ function tryAdopt(state: State, joiner: JoinerState): void {
   // Replace this replica's uncommitted entries with those of the chosen log.
   state.log.truncate(state.commit)
   state.written = Math.min(state.written, state.commit)
-  for (const { body, payload } of tail) {
-    state.log.append(body, payload)
+  for (const { body, payload, digest } of tail) {
+    state.log.append(body, payload, digest)
   }
 
   adopt(state, queue)

@@ -5,13 +5,14 @@
 // so far. Two logs with the same chain at an index are therefore identical up to that index. The log also
 // tracks the protocol and machine versions that the group has agreed on, which are recorded in VIEW entries.
 
+import { digestOf } from '../digest.ts'
 import { Fifo } from '../fifo.ts'
 import {
   beginning,
   type Chain,
-  chainAfter,
   type Entry,
   type EntryBody,
+  extendChain,
   type Index,
   type Position,
   type ViewBody,
@@ -101,8 +102,9 @@ export class Log {
     return lastView?.versions ?? this.#start.versions
   }
 
-  append(body: EntryBody, payload: Uint8Array): void {
-    const chain = chainAfter(this.lastChain, payload)
+  /** @param digest the digest of `payload`, if the caller has already computed it */
+  append(body: EntryBody, payload: Uint8Array, digest: number = digestOf(payload)): void {
+    const chain = extendChain(this.lastChain, digest)
     const entry = shouldCopy(payload) ? this.#copyEntry(body, payload, chain) : { body, payload, chain }
 
     this.#entries.push(entry)

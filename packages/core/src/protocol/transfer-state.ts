@@ -12,6 +12,11 @@ import type { Install, PartialSnapshot } from '../wire/messages.ts'
 /** A proposal that a joiner holds back until it has fetched the log that precedes it (R8.1). */
 export type QueuedProposal = Unchained<ProposedBody>
 
+/** An entry from a donor. It keeps its payload's digest, which is costly to compute and needed repeatedly. */
+export interface FetchedEntry extends Unchained {
+  readonly digest: number
+}
+
 /** A joiner's progress toward adopting the epoch that `install` starts. */
 export interface JoinerState {
   readonly install: Install
@@ -24,7 +29,7 @@ export interface JoinerState {
   overflowed: boolean
 
   /** Fetched entries that are not known to be committed, and are therefore valid only for this epoch. */
-  tail: Unchained[]
+  tail: FetchedEntry[]
 
   /** Position of the last fetched entry. */
   at: Position
