@@ -77,12 +77,12 @@ export class Contents {
   }
 
   /** Switches to a new segment, and returns the encoded operations that it must start with. */
-  startSegment(segment: number): Buffer[] {
+  startSegment(segment: number): Uint8Array[] {
     this.#head.segment = segment
 
     const head = encodeOperation({ kind: 'head', value: this.#head })
-    if (this.#record === null) return [head]
-    return [head, encodeOperation({ kind: 'record', value: this.#record })]
+    if (this.#record === null) return head
+    return [...head, ...encodeOperation({ kind: 'record', value: this.#record })]
   }
 
   /**
@@ -108,13 +108,13 @@ export class Contents {
   }
 
   /** Applies a write that has passed `checkWrite`, and returns the encoded operations to add to `segment`. */
-  applyWrite(write: PreparedWrite, segment: number): Buffer[] {
+  applyWrite(write: PreparedWrite, segment: number): Uint8Array[] {
     const { owner, record, snapshot, begin, truncate, append = [], forget } = write
 
-    const encoded: Buffer[] = []
+    const encoded: Uint8Array[] = []
     const emit = (operation: DiskOperation): void => {
       this.applyOperation(operation, segment)
-      encoded.push(encodeOperation(operation))
+      encoded.push(...encodeOperation(operation))
     }
 
     if (owner !== undefined) emit({ kind: 'owner', value: owner })

@@ -70,7 +70,7 @@ export async function ensureStorage(path: string): Promise<void> {
   await writeFile(join(unfinished, formatName), formatText, writeOptions)
 
   // Write the first segment right away, so that a directory that lost its segments cannot pass for a new one.
-  const batch = Buffer.concat(new Contents().startSegment(firstSegment))
+  const batch = new Contents().startSegment(firstSegment)
   await writeFile(join(unfinished, segmentName(firstSegment)), encodeSectors(firstBatch, batch), writeOptions)
 
   await syncPath(unfinished)

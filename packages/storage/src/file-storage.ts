@@ -35,7 +35,9 @@ interface OpenedStorage {
 
 /** Writes that go to disk together. */
 class Batch {
-  readonly operations: Buffer[] = []
+  /** The parts of the encoded operations, in order. */
+  readonly parts: Uint8Array[] = []
+
   operationBytes = 0
   writeCount = 0
 
@@ -46,17 +48,17 @@ class Batch {
   readonly obsoleteSnapshots: SnapshotFile[] = []
 
   get hasOperations(): boolean {
-    return this.operations.length > 0
+    return this.parts.length > 0
   }
 
   get isFull(): boolean {
     return this.operationBytes + this.chunkBytes >= batchBytesMax
   }
 
-  addOperations(operations: readonly Buffer[]): void {
-    for (const operation of operations) {
-      this.operations.push(operation)
-      this.operationBytes += operation.length
+  addOperations(parts: readonly Uint8Array[]): void {
+    for (const part of parts) {
+      this.parts.push(part)
+      this.operationBytes += part.length
     }
   }
 }
@@ -165,7 +167,7 @@ export class FileStorage implements Storage {
 
     try {
       // The directory is checked while the disk is busy, so that the check adds no latency.
-      const appending = batch.hasOperations ? this.#appendToLog(Buffer.concat(batch.operations)) : null
+      const appending = batch.hasOperations ? this.#appendToLog(batch.parts) : null
       await Promise.all([appending, log.checkDirectory()])
       await this.#completeWrites(batch.writeCount)
 
@@ -182,9 +184,9 @@ export class FileStorage implements Storage {
     if (failure !== null) this.#failure = writeFailedError(path, failure)
   }
 
-  async #appendToLog(bytes: Buffer): Promise<void> {
+  async #appendToLog(parts: readonly Uint8Array[]): Promise<void> {
     const startMs = performance.now()
-    await this.#opened.log.append(bytes)
+    await this.#opened.log.append(parts)
     for (const listener of this.#syncListeners) listener(performance.now() - startMs)
   }
 

@@ -101,7 +101,7 @@ export class LogWriter {
   }
 
   /** Appends a batch, and resolves once it is durable. Calls must not overlap, or follow a failed call. */
-  async append(batch: Buffer): Promise<void> {
+  async append(batch: readonly Uint8Array[]): Promise<void> {
     const segment = this.#current as OpenSegment
     const sectors = encodeSectors(this.#lastBatch + 1, batch)
 

@@ -69,32 +69,30 @@ const chainBytes = 2 * uint32Bytes
 /** Size of an `entry` operation without its payload. */
 export const entryOverheadBytes: number = headerBytes + chainBytes
 
-export function encodeOperation({ kind, value }: DiskOperation): Buffer {
+/** Returns the encoded operation in parts, so that an entry's payload does not have to be copied. */
+export function encodeOperation({ kind, value }: DiskOperation): Uint8Array[] {
   if (kind === 'entry') return encodeEntry(value)
 
   const body = kind === 'record' ? value : Buffer.from(JSON.stringify(value))
-  const bytes = allocateOperation(kind, body.length)
-  bytes.set(body, headerBytes)
-  return bytes
+  const header = Buffer.allocUnsafe(headerBytes)
+  writeHeader(header, kind, body.length)
+  return [header, body]
 }
 
-function encodeEntry({ chain, payload }: Entry): Buffer {
+function encodeEntry({ chain, payload }: Entry): Uint8Array[] {
   const highWord = Math.floor(chain / uint32Range)
   const lowWord = chain >>> 0
 
-  const bytes = allocateOperation('entry', chainBytes + payload.length)
-  bytes.writeUInt32BE(highWord, headerBytes)
-  bytes.writeUInt32BE(lowWord, headerBytes + uint32Bytes)
-  bytes.set(payload, entryOverheadBytes)
-  return bytes
+  const prefix = Buffer.allocUnsafe(entryOverheadBytes)
+  writeHeader(prefix, 'entry', chainBytes + payload.length)
+  prefix.writeUInt32BE(highWord, headerBytes)
+  prefix.writeUInt32BE(lowWord, headerBytes + uint32Bytes)
+  return [prefix, payload]
 }
 
-/** Returns a buffer with the header filled in. The body is uninitialized, and the caller must fill it. */
-function allocateOperation(kind: DiskOperation['kind'], bodyLength: number): Buffer {
-  const bytes = Buffer.allocUnsafe(headerBytes + bodyLength)
+function writeHeader(bytes: Buffer, kind: DiskOperation['kind'], bodyLength: number): void {
   bytes[0] = kinds.indexOf(kind)
   bytes.writeUInt32BE(bodyLength, kindBytes)
-  return bytes
 }
 
 /**

@@ -34,19 +34,25 @@ export function bytesOnDisk(batchLength: number): number {
   return sectorCount * sectorBytes
 }
 
-/** Splits a batch into sectors, ready to be appended to a segment. */
-export function encodeSectors(batchNumber: number, batch: Buffer): Buffer {
-  const sectors = Buffer.alloc(bytesOnDisk(batch.length))
-  sectors.writeUInt32BE(batch.length, contentOffset)
+/**
+ * Splits a batch into sectors, ready to be appended to a segment.
+ *
+ * The batch comes in parts, such as the payloads of its entries, and we join them directly in the resulting
+ * buffer to save a copy. The content then has to be spread out to make room for the sectors' headers. That
+ * starts with the last sector, so that no content is overwritten before it has moved.
+ */
+export function encodeSectors(batchNumber: number, parts: readonly Uint8Array[]): Buffer {
+  const batchLength = parts.reduce((sum, part) => sum + part.length, 0)
+  const lengthField = Buffer.allocUnsafe(batchLengthBytes)
+  lengthField.writeUInt32BE(batchLength)
 
+  // `concat` fills the remaining space with zeros, which become the padding of the last sector.
+  const sectors = Buffer.concat([lengthField, ...parts], bytesOnDisk(batchLength))
   const sectorCount = sectors.length / sectorBytes
-  let copiedBytes = 0
 
-  for (let index = 0; index < sectorCount; index++) {
+  for (let index = sectorCount - 1; index >= 0; index--) {
     const start = index * sectorBytes
-    const end = start + sectorBytes
-    const capacity = sectorCapacity(index)
-    copiedBytes += batch.copy(sectors, end - capacity, copiedBytes, copiedBytes + capacity)
+    sectors.copyWithin(start + contentOffset, index * contentBytes, (index + 1) * contentBytes)
 
     sectors.writeUIntBE(batchNumber, start + batchNumberOffset, batchNumberBytes)
     sectors.writeUInt32BE(index, start + sectorIndexOffset)
