@@ -90,8 +90,9 @@ export interface ReplicaLimits {
   readonly retainedBytesMax: number
 
   /**
-   * A replica with storage writes a new snapshot once its log exceeds both this size and a quarter of the
-   * last snapshot. A larger value slows down restarts, which replay the log since that snapshot.
+   * A replica with storage writes a new snapshot once its log exceeds both this size and that of the last
+   * snapshot, or a quarter of the latter if the commands are small. A larger value slows down restarts, which
+   * replay the log since that snapshot.
    */
   readonly logBytesMax: number
 

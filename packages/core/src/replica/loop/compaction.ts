@@ -3,9 +3,28 @@
 // chunk at a time, while commands continue to be applied.
 
 import type { ChunkEncoder } from '../../machine/data/chunk-encoder.ts'
-import type { Index, Position } from '../../model/entry.ts'
+import type { Index, Position, Unchained } from '../../model/entry.ts'
 import type { ReplicaLimits, ReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
 import type { SnapshotChunk, StorageWrite } from '../../ports/storage.ts'
+
+/** The two measures of a part of the log that determine how long it takes to replay. */
+export interface LogSize {
+  /** Total size of the payloads. */
+  readonly bytes: number
+
+  /** Number of commands. An entry without commands, such as a tick, counts as one. */
+  readonly commands: number
+}
+
+export const emptyLogSize: LogSize = { bytes: 0, commands: 0 }
+
+export function measureEntry({ body, payload }: Unchained): LogSize {
+  return { bytes: payload.length, commands: body.type === 'commands' ? body.count : 1 }
+}
+
+export function addLogSizes(a: LogSize, b: LogSize): LogSize {
+  return { bytes: a.bytes + b.bytes, commands: a.commands + b.commands }
+}
 
 interface SnapshotInProgress {
   readonly position: Position
@@ -14,7 +33,7 @@ interface SnapshotInProgress {
   encodedBytes: number
 
   /** Size of the entries that this snapshot makes redundant. */
-  readonly coveredLogBytes: number
+  readonly coveredLog: LogSize
 }
 
 interface EncodedChunk {
@@ -25,18 +44,32 @@ interface EncodedChunk {
   readonly isLast: boolean
 }
 
+/** On a restart, replaying one command takes about as long as restoring this much of a snapshot. */
+const snapshotBytesPerCommand = 2048
+
 /**
- * How large the log may grow, as a fraction of the last snapshot. On a restart, replaying a byte of the log
- * takes about ten times as long as restoring a byte of a snapshot, so the log has to be the smaller part.
+ * Returns the size that the log may reach before the next snapshot is worth its cost.
+ *
+ * Frequent snapshots waste CPU time and disk writes, whereas rare ones leave a long log for a restart to
+ * replay. The log may normally grow as large as the last snapshot, so that we write about one byte of
+ * snapshot for each byte of log. But the time for a replay depends more on the number of commands than on
+ * their size. If the log has so many commands that replaying them would take longer than restoring the
+ * snapshot, it may reach only a quarter of that size.
+ *
+ * For example, a snapshot of 100 MiB is followed by 100 MiB of commands of 10 KiB, by 50 MiB of commands of
+ * 1 KiB, or by 25 MiB of commands of up to 512 bytes.
  */
-const logShareMax = 1 / 4
+function computeLogLimit(commands: number, snapshotBytes: number): number {
+  const isSlowToReplay = commands * snapshotBytesPerCommand > snapshotBytes
+  return isSlowToReplay ? snapshotBytes / 4 : snapshotBytes
+}
 
 export class Compaction {
   /** Index of the newest snapshot on disk; 0 if there is none. */
   snapshotIndex: Index
 
-  /** Total size of the entries applied since that snapshot. */
-  logBytes = 0
+  /** Size of the entries applied since that snapshot. */
+  #log = emptyLogSize
 
   #snapshotBytes: number
   #lastStartMs: number
@@ -55,14 +88,19 @@ export class Compaction {
     this.#lastStartMs = nowMs
   }
 
+  /** Total size of the entries applied since the newest snapshot. */
+  get logBytes(): number {
+    return this.#log.bytes
+  }
+
   /** Records a write that has reached the disk. */
   recordStored({ snapshot }: StorageWrite): void {
     if (snapshot !== undefined) this.snapshotIndex = snapshot.index
   }
 
   /** Records the size of newly applied entries, and the machine's version after them. */
-  recordApplied(bytes: number, machineVersion: number): void {
-    this.logBytes += bytes
+  recordApplied(size: LogSize, machineVersion: number): void {
+    this.#log = addLogSizes(this.#log, size)
     if (this.#baseVersion === 0) this.#baseVersion = machineVersion
   }
 
@@ -71,7 +109,7 @@ export class Compaction {
     this.#inProgress = null
     this.#baseVersion = machineVersion
     this.#snapshotBytes = snapshotBytes
-    this.logBytes = 0
+    this.#log = emptyLogSize
   }
 
   isDue(limits: ReplicaLimits, timeouts: ReplicaTimeouts, nowMs: number, machineVersion: number): boolean {
@@ -81,12 +119,13 @@ export class Compaction {
     if (machineVersion > this.#baseVersion) return true
 
     const isSnapshotOld = nowMs - this.#lastStartMs > timeouts.snapshotMs
-    const isLogLarge = this.logBytes > Math.max(limits.logBytesMax, logShareMax * this.#snapshotBytes)
+    const logLimit = computeLogLimit(this.#log.commands, this.#snapshotBytes)
+    const isLogLarge = this.logBytes > Math.max(limits.logBytesMax, logLimit)
     return isSnapshotOld || isLogLarge
   }
 
   start(position: Position, encoder: ChunkEncoder, nowMs: number, machineVersion: number): void {
-    this.#inProgress = { position, encoder, machineVersion, encodedBytes: 0, coveredLogBytes: this.logBytes }
+    this.#inProgress = { position, encoder, machineVersion, encodedBytes: 0, coveredLog: this.#log }
     this.#lastStartMs = nowMs
   }
 
@@ -114,7 +153,10 @@ export class Compaction {
 
     this.#baseVersion = snapshot.machineVersion
     this.#snapshotBytes = snapshot.encodedBytes
-    this.logBytes -= snapshot.coveredLogBytes
+    this.#log = {
+      bytes: this.#log.bytes - snapshot.coveredLog.bytes,
+      commands: this.#log.commands - snapshot.coveredLog.commands,
+    }
   }
 
   /**

@@ -9,6 +9,7 @@ import type { Index } from '../../model/entry.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
 import type { Storage, StorageOwner, StorageWrite, Stored } from '../../ports/storage.ts'
 import type { InputOf } from '../../protocol/input.ts'
+import type { LogSize } from './compaction.ts'
 
 export interface LoopStorage {
   /** `null` if the storage was empty. The loop's constructor also sets it to `null`, to free the memory. */
@@ -36,8 +37,8 @@ export interface Replayed {
   /** The versions that were in force at the snapshot. */
   readonly versions: AgreedVersions
 
-  /** Total size of the entries that were applied on top of the snapshot. */
-  readonly bytes: number
+  /** Size of the entries that were applied on top of the snapshot. */
+  readonly logSize: LogSize
 
   /** Digests computed along the way, for the engine to compare with those of other replicas. */
   readonly digests: readonly InputOf<'digest'>[]

@@ -31,7 +31,7 @@ import { snapshotFailed } from '../calls/call-errors.ts'
 import { restoreForEngine } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
 import { CommitLatency } from './commit-latency.ts'
-import { Compaction } from './compaction.ts'
+import { Compaction, emptyLogSize, measureEntry } from './compaction.ts'
 import { DeadlineTimer } from './deadline-timer.ts'
 import type { BlockingWork, LoopListener, LoopPorts, StopReason } from './loop-ports.ts'
 import { archiveOnFirstWrite, type LoopStorage, type Replayed } from './loop-storage.ts'
@@ -428,7 +428,7 @@ export class Loop {
 
       const { events, failures, resetSettings } = yield* applier.apply(index, body, this.#pacer)
       if (body.type === 'commands') this.appliedCommands += body.count
-      this.compaction?.recordApplied(payload.length, this.replicated.versions.machine)
+      this.compaction?.recordApplied(measureEntry({ body, payload }), this.replicated.versions.machine)
 
       if (events.length > 0) this.#listener.emitted(index, events)
       for (const failure of failures) this.#listener.machineFailed(index, failure)
@@ -492,7 +492,7 @@ export class Loop {
 
   #reportReplayed(replayed: Replayed | null): void {
     const { index, versions } = this.replicated
-    this.compaction?.recordApplied(replayed?.bytes ?? 0, versions.machine)
+    this.compaction?.recordApplied(replayed?.logSize ?? emptyLogSize, versions.machine)
     if (replayed !== null) this.#inputs.push(...replayed.digests)
 
     this.#listener.replayed(index)

@@ -15,6 +15,7 @@ import { digestFormat, type StoredDigest } from '../../model/storage-record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { checkProtocolVersion, restoreSnapshot } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
+import { addLogSizes, emptyLogSize, measureEntry } from './compaction.ts'
 import type { LoadedState, Replayed } from './loop-storage.ts'
 
 /** Published on the diagnostics channel `quorate:replay` once a second while a replay is making progress. */
@@ -66,7 +67,7 @@ export async function replay(
     pacer.startSlice()
   }
 
-  let bytes = 0
+  let logSize = emptyLogSize
   let changedAt: Index | null = null
 
   while (replicated.index < record.commit) {
@@ -77,12 +78,12 @@ export async function replay(
     for (const _step of steps) await pause()
 
     if (contradictsDigest(replicated, record.digest)) changedAt = replicated.index
-    bytes += payload.length
+    logSize = addLogSizes(logSize, measureEntry({ body, payload }))
 
     if (pacer.isSliceOver) await pause()
   }
 
-  return { replicated, versions, bytes, digests: applier.digests, changedAt }
+  return { replicated, versions, logSize, digests: applier.digests, changedAt }
 }
 
 /** A stored digest can be compared only at its own index, and only if it has our format (R13.7). */

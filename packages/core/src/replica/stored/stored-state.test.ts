@@ -122,15 +122,16 @@ test('a replay applies only committed entries, and takes a digest at each VIEW e
   const commit = stored.record.commit - 5
   const replicated = new ReplicatedState(machine)
 
-  const { bytes, digests } = await replay(
+  const { logSize, digests } = await replay(
     replicated,
     { ...stored, record: { ...stored.record, commit } },
     systemClock,
   )
 
   assert.is(replicated.index, commit)
+  assert.is(logSize.commands, commit, 'each entry has at most one command')
   assert.is(
-    bytes,
+    logSize.bytes,
     entries.slice(0, commit).reduce((sum, { payload }) => sum + payload.length, 0),
   )
 
