@@ -20,8 +20,12 @@ export interface CallStats {
 /**
  * Repeats `call` for `durationMs`, and then waits for the calls that are still in flight.
  *
+ * With `perSecond`, the calls follow a fixed schedule, and each latency counts from the time when the call
+ * was due. Otherwise, a stall would delay only the few calls in flight, and the calls that had to wait for a
+ * free caller would look fast. This mistake is known as coordinated omission.
+ *
  * @param call receives the index of its caller
- * @param perSecond maximum rate at which calls start, across all callers
+ * @param perSecond rate at which calls are due, across all callers. Default: as soon as a caller is free
  */
 export async function measureCalls(
   call: (caller: number) => Promise<unknown>,
@@ -33,6 +37,7 @@ export async function measureCalls(
   const startMs = performance.now()
   const cpuAtStart = process.cpuUsage()
   const endMs = startMs + durationMs
+  const isPaced = Number.isFinite(perSecond)
   let lastReturnMs = startMs
   let gapMs = 0
   let scheduledCalls = 0
@@ -40,18 +45,19 @@ export async function measureCalls(
   async function runCaller(caller: number): Promise<void> {
     while (true) {
       const nowMs = performance.now()
-      const dueMs = Math.max(nowMs, startMs + (1000 * scheduledCalls) / perSecond)
+      const dueMs = isPaced ? startMs + (1000 * scheduledCalls) / perSecond : nowMs
       scheduledCalls += 1
 
       // Always make the first call, so that there is a result even if this process was paused throughout.
-      if (dueMs >= endMs && scheduledCalls > 1) return
+      if (Math.max(nowMs, dueMs) >= endMs && scheduledCalls > 1) return
       if (dueMs > nowMs) await sleep(dueMs - nowMs)
 
-      const sentMs = performance.now()
+      // A timer may fire slightly early.
+      const callStartMs = Math.min(dueMs, performance.now())
       await call(caller)
       const returnMs = performance.now()
 
-      latenciesMs.push(returnMs - sentMs)
+      latenciesMs.push(returnMs - callStartMs)
       gapMs = Math.max(gapMs, returnMs - lastReturnMs)
       lastReturnMs = returnMs
     }

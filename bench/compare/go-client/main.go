@@ -29,7 +29,7 @@ type load struct {
 	callers    int
 	durationMs int
 
-	// perSecond is the maximum rate at which calls start, or 0 for no limit.
+	// perSecond is the rate at which calls are due. If it is 0, a call is due as soon as a caller is free.
 	perSecond int
 }
 
@@ -97,17 +97,17 @@ func (l load) measure(call func(caller int)) callStats {
 	inParallel(l.callers, func(caller int) {
 		for {
 			index := scheduled.Add(1) - 1
-			due := l.dueAfter(index, time.Since(start))
+			due := l.dueTime(index, start)
 
 			// Always make the first call, so that there is a result.
-			if index > 0 && due.Milliseconds() >= int64(l.durationMs) {
+			isOver := !due.Before(loadEnd) || !time.Now().Before(loadEnd)
+			if index > 0 && isOver {
 				return
 			}
-			time.Sleep(due - time.Since(start))
+			time.Sleep(time.Until(due))
 
-			sent := time.Now()
 			call(caller)
-			latency := time.Since(sent)
+			latency := time.Since(due)
 
 			mutex.Lock()
 			latencies = append(latencies, latency)
@@ -118,17 +118,12 @@ func (l load) measure(call func(caller int)) callStats {
 	return summarize(latencies, time.Since(start))
 }
 
-// dueAfter returns how long after the start of the load a call is due, which is never less than elapsed.
-func (l load) dueAfter(index int64, elapsed time.Duration) time.Duration {
+// dueTime returns when a call should start. That time is in the past if all callers were busy.
+func (l load) dueTime(index int64, start time.Time) time.Time {
 	if l.perSecond <= 0 {
-		return elapsed
+		return time.Now()
 	}
-
-	paced := time.Duration(index) * time.Second / time.Duration(l.perSecond)
-	if paced > elapsed {
-		return paced
-	}
-	return elapsed
+	return start.Add(time.Duration(index) * time.Second / time.Duration(l.perSecond))
 }
 
 // summarize sorts the latencies in place, and computes their statistics.
