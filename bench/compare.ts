@@ -1,21 +1,16 @@
 // Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate.
 // docs/guides/performance.md explains the workloads.
 
-import { join } from 'node:path'
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
-import { findMissing, peers } from '../test/support/peers.ts'
+import { prepareBuilds, readBuildVersions } from './compare/builds.ts'
 import { measureFailures, measureRestarts } from './compare/failures.ts'
-import { buildGoClient, goPackages } from './compare/go-client.ts'
 import { measureNineNodes } from './compare/nine-nodes.ts'
-import { report } from './compare/report.ts'
 import { restateVersion } from './compare/restate.ts'
 import { Results } from './compare/rows.ts'
 import type { Effort, Run } from './compare/run.ts'
-import { buildShipped } from './compare/shipped.ts'
-import { measureFloor, measureLogic, measureStores, measureUntuned } from './compare/steady.ts'
+import { measureLogic, measureStores, measureTuning } from './compare/steady.ts'
 import { parts } from './compare/workloads.ts'
-import { installMissingPackages, packageVersion, runTool } from './support/compile.ts'
-import { createDiskFolder } from './support/disk-folder.ts'
+import { installMissingPackages, packageVersion } from './support/compile.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
 const fullScale = { keys: 50_000, missedMb: 40, restMs: 20_000, busyMs: 60_000 }
@@ -39,19 +34,26 @@ export const bench: Bench = {
     'the packaged Quorate against etcd, ZooKeeper and Restate: logic, reads, puts, locks, watches, failures',
   needsCluster: true,
   parts: [...parts, 'nine_nodes'],
-  report,
+
+  // The report has separate tables for the comparison itself.
+  published: {
+    ring_catch_up_s: 'first read on a node that has missed 40 MB, while a firewall blocks the direct channel',
+    replica_cpu_9_vs_3: "a replica's CPU time for a put among nine nodes, relative to three",
+    embedded_write_1_vs_minimal_node:
+      'latency of a single embedded put, relative to the minimal program on Node.js',
+    client_restart_busy_vs_empty: 'time for a restart after a minute of puts, relative to an empty server',
+  },
 
   async run(context) {
     const run = await prepareRun(context)
 
     await measureLogic(run)
     await measureStores(run)
-    await measureFloor(run)
-    await measureUntuned(run)
+    await measureTuning(run)
 
     // These rows compare Quorate with itself, whereas `run.results` compares it with the other systems.
     const extraRows: Row[] = []
-    if (run.selects('fail_over_s') || run.selects('catch_up_s')) {
+    if (['fail_over_s', 'rejoin_s', 'catch_up_s'].some(run.selects)) {
       extraRows.push(...(await measureFailures(run)))
     }
     if (run.selects('restart_empty_s') || run.selects('restart_busy_s')) {
@@ -68,25 +70,16 @@ export const bench: Bench = {
 
 /** Installs and builds everything that the comparison needs. */
 async function prepareRun({ effort, progress, selects }: BenchContext): Promise<Run> {
-  const missing = findMissing('etcd')
-  if (missing !== null) throw new Error(`The benchmark compares with etcd 3.5. ${missing}`)
-  installMissingPackages([...zookeeper.packages, ...goPackages, 'gcc'])
-
-  const folder = createDiskFolder()
-  progress('Building the package and the Go client ...')
-  const shipped = await buildShipped(join(folder, 'package'))
-  const goClient = await buildGoClient(folder)
+  const { shipped, goClient, folder } = await prepareBuilds(progress)
+  installMissingPackages([...zookeeper.packages, 'gcc'])
 
   return { shipped, goClient, folder, effort: efforts[effort], results: new Results(), progress, selects }
 }
 
 function readVersions({ shipped, effort }: Run): BenchResult['versions'] {
   return {
-    node: String(runTool(...shipped.runtime, '--version')),
+    ...readBuildVersions(shipped),
     trials: String(effort.trials),
-    corosync: packageVersion('corosync'),
-    // The output starts with "etcd Version: X.Y.Z".
-    etcd: String(runTool(peers.etcd, '--version')?.split(/\s/)[2]),
     zookeeper: packageVersion('libzookeeper-java'),
     restate: restateVersion(),
   }

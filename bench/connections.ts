@@ -75,6 +75,10 @@ export const bench: Bench = {
   description: `commits of quorate, without and with ${thorough.pages} open pages and ${thorough.clients} clients`,
   needsCluster: true,
 
+  published: {
+    p50_vs_alone: 'latency of a put while 200 pages and 2,000 lock clients are connected, relative to none',
+  },
+
   async run({ effort: effortName, progress }) {
     const effort = efforts[effortName]
     const { trials, warmUpMs, pages, clients } = effort

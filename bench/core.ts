@@ -20,6 +20,10 @@ const efforts = {
 export const bench: Bench = {
   description: 'replication core: three replicas on the in-memory network in one process, commands of 100 B',
 
+  published: {
+    commits_per_s_256: 'commands through three replicas in one thread, without Corosync or a disk',
+  },
+
   async run({ effort, progress }) {
     const { trials, warmUpMs, measureMs } = efforts[effort]
 

@@ -71,6 +71,11 @@ export const bench: Bench = {
   description: `how late ${thorough.dueJobs} of ${totalJobs} jobs start if they are due in the same minute or second`,
   needsCluster: true,
 
+  published: {
+    minute_start_last_s: 'delay of the latest of 500 jobs that are due within one minute',
+    start_last_s: 'the same if all are due in the same second',
+  },
+
   async run({ effort: effortName, progress }) {
     const effort = efforts[effortName]
 

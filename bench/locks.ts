@@ -28,6 +28,10 @@ export const bench: Bench = {
   description: 'lock service: CPU time and memory with 100,000 held locks',
   needsCluster: true,
 
+  published: {
+    held_cpu_vs_empty: 'CPU time for a grant while 100,000 locks are held, relative to none',
+  },
+
   async run(context) {
     const effort = efforts[context.effort]
     const folder = createDiskFolder()

@@ -46,6 +46,10 @@ export const bench: Bench = {
   needsCluster: true,
   takesMinutes: true,
 
+  published: {
+    rss_mb_per_min: "growth of a replica's resident memory under full load",
+  },
+
   async run({ effort: effortName, minutes = efforts[effortName].minutes, progress }) {
     const effort = { ...efforts[effortName], minutes }
 

@@ -17,6 +17,10 @@ const targetPatterns: Efforts<RegExp> = {
 export const bench: Bench = {
   description: 'how long a well-behaved client waits while another one attacks each route',
 
+  published: {
+    pipelined_longest_ms: 'longest wait of a client while another one floods a route with pipelined requests',
+  },
+
   async run({ effort, progress }) {
     const waitsByAttack = new Map<string, number[]>()
     let memoryGrowthMb = 0

@@ -81,6 +81,17 @@ export const bench: Bench = {
   needsCluster: true,
   parts: ['commits', 'failovers', 'transfers', 'reads'],
 
+  published: {
+    commits_per_s_256: 'commands of 100 bytes without a disk, 256 in flight on one node',
+    commits_per_s_3x256: 'the same with 256 in flight on each of the three nodes',
+    commit_p50_us: 'latency of a single command without a disk',
+    commit_p50_over_rtt: 'that latency, relative to the round trip of a bare CPG message',
+    transfer_mb_per_s: 'rate at which a joiner receives a state of 200 MB',
+    transfer_p99_over_idle: "a writer's 99th percentile during that transfer, relative to the time before",
+    transfer_gap_ms: "the writer's slowest command during that transfer",
+    failover_process_ms: "pause of the commits when a replica's process is killed",
+  },
+
   async run(context) {
     const { progress, selects } = context
     const effort = efforts[context.effort]

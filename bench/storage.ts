@@ -1,5 +1,5 @@
-// Measures replicas that keep their state on disk: the cost of durable commits, restarts with a long log, and
-// a table of a million entries on disk and in transfer.
+// Measures replicas that keep their state on disk: the cost of durable commits, restarts with a long log,
+// write amplification, and a table of a million entries on disk and in transfer.
 
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
+import { measureAmplification } from './storage/amplification.ts'
 import { type CommitEffort, measureCommits } from './storage/commits.ts'
 import type { LogKind, RestartTimes } from './storage/restart.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
@@ -24,6 +25,9 @@ interface Effort extends CommitEffort {
 
   /** Number of entries in the large table. */
   readonly seats: number
+
+  /** Size of the state whose values are overwritten to measure the write amplification. */
+  readonly stateMb: number
 }
 
 const efforts: Efforts<Effort> = {
@@ -34,6 +38,7 @@ const efforts: Efforts<Effort> = {
     entries: 1_000_000,
     restarts: 3,
     seats: 1_000_000,
+    stateMb: 40,
   },
   quick: {
     trials: 3,
@@ -42,8 +47,17 @@ const efforts: Efforts<Effort> = {
     entries: 100_000,
     restarts: 1,
     seats: 100_000,
+    stateMb: 20,
   },
-  smoke: { trials: 1, warmUpMs: 200, measureMs: 100, entries: 10_000, restarts: 1, seats: 100_000 },
+  smoke: {
+    trials: 1,
+    warmUpMs: 200,
+    measureMs: 100,
+    entries: 10_000,
+    restarts: 1,
+    seats: 100_000,
+    stateMb: 1,
+  },
 }
 
 const nodeids = [1, 2, 3]
@@ -62,25 +76,43 @@ const restartSource = new URL('storage/restart.ts', import.meta.url)
 const execFileAsync = promisify(execFile)
 
 export const bench: Bench = {
-  description: 'replicas with storage: durable commits, restart with a long log, a large table on disk',
+  description: 'replicas with storage: durable commits, restarts, write amplification, a large table on disk',
   needsCluster: true,
+  parts: ['restarts', 'amplification', 'commits', 'table'],
+
+  published: {
+    durable_commits_per_s_256: 'commands of 100 bytes with a disk, 256 in flight on one node',
+    durable_p50_us: 'latency of a single command with a disk',
+    amplification_1000: 'bytes of log and snapshots for each byte of a 1 KB value',
+    amplification_10000: 'the same for a 10 KB value',
+    amplification_10000_with_zeros: 'the same, including the zeros that prepare new log files',
+  },
 
   async run(context) {
+    const { progress, selects } = context
     const effort = efforts[context.effort]
     const folder = createDiskFolder()
+    const rows: Row[] = []
 
-    const restartRows: Row[] = []
-    for (const kind of ['entries', 'replayed', 'default'] as const) {
-      const trials = await measureRestarts(kind, folder, effort, context)
-      restartRows.push(...buildRestartRows(kind, trials))
+    if (selects('restarts')) {
+      for (const kind of ['entries', 'replayed', 'default'] as const) {
+        const trials = await measureRestarts(kind, folder, effort, context)
+        rows.push(...buildRestartRows(kind, trials))
+      }
+    }
+    if (selects('amplification')) {
+      for (const valueBytes of [1000, 10_000]) {
+        progress(`Overwriting values of ${valueBytes} bytes ...`)
+        rows.push(...(await measureAmplification(folder, effort.stateMb, valueBytes)))
+      }
     }
 
-    context.progress('Starting three nodes ...')
+    progress('Starting three nodes ...')
     await using cluster = await CorosyncCluster.start({ nodes: nodeids.length, tokenMs })
-    const commitRows = await measureCommits(cluster, folder, effort, context)
-    const tableRows = await measureLargeTable(cluster, folder, effort, context)
+    if (selects('commits')) rows.push(...(await measureCommits(cluster, folder, effort, context)))
+    if (selects('table')) rows.push(...(await measureLargeTable(cluster, folder, effort, context)))
 
-    return { rows: [...commitRows, ...restartRows, ...tableRows], versions: {} }
+    return { rows, versions: {} }
   },
 }
 

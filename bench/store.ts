@@ -34,6 +34,11 @@ export const bench: Bench = {
   description: 'a store with a million keys: the memory of a node, and how a blank node catches up',
   needsCluster: true,
 
+  published: {
+    memory_mb: 'memory of a node with a million keys',
+    catch_up_s: 'time until an empty node has received these keys',
+  },
+
   async run({ effort, progress }) {
     const { keys } = efforts[effort]
     const folder = temporaryFolder('bench-store')

@@ -30,6 +30,11 @@ export const bench: Bench = {
   description:
     'a table of a million entries of 200 B: reads, writes, memory, snapshot, restore, pauses, digest',
 
+  published: {
+    snapshot_s: 'time to encode a snapshot of a million rows of 200 bytes',
+    snapshot_pause_ms: 'longest pause of the event loop meanwhile',
+  },
+
   async run({ effort, progress }) {
     const entries = entryCounts[effort]
 

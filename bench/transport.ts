@@ -55,6 +55,14 @@ export const bench: Bench = {
   description: 'CPG transport: throughput and round trip against a C program on libcpg; CPU when idle',
   needsCluster: true,
 
+  published: {
+    throughput_ratio_64:
+      'throughput of our CPG transport with 64-byte messages, relative to a C program that does not pack them',
+    throughput_unpacked_ratio_64: 'the same throughput if we do not pack them either',
+    throughput_ratio_16384: 'throughput with messages of 16 KiB, relative to C',
+    rtt_p50_ratio_64: 'round trip of a 64-byte message, relative to C',
+  },
+
   async run(context) {
     const compiled = compilePeer(temporaryFolder('bench'), context.progress)
 

@@ -11,10 +11,10 @@ import { LineProgram, normalPriority, sourceCommand } from './support/line-progr
 import { row } from './support/results.ts'
 import type { WriterStats } from './upgrade/member.ts'
 
-const tableSizes: Efforts<readonly number[]> = {
-  thorough: [200_000, 1_000_000],
-  quick: [200_000],
-  smoke: [2000],
+const tableSizes: Efforts<Readonly<Record<string, number>>> = {
+  thorough: { small: 200_000, large: 1_000_000 },
+  quick: { small: 200_000 },
+  smoke: { large: 2000 },
 }
 const nodeids = [1, 2, 3]
 
@@ -30,11 +30,15 @@ export const bench: Bench = {
   description: 'the pause of a rolling upgrade that migrates a large table, on three real nodes',
   needsCluster: true,
 
+  published: {
+    longest_pause_large_ms: 'pause of the commits while a million indexed rows are migrated',
+  },
+
   async run(context) {
     const rows: Row[] = []
-    for (const tableSize of tableSizes[context.effort]) {
+    for (const [name, tableSize] of Object.entries(tableSizes[context.effort])) {
       const steps = await measureRollingUpgrade(tableSize, context)
-      rows.push(...buildRows(tableSize, steps))
+      rows.push(...buildRows(name, steps))
     }
     return { rows, versions: {} }
   },
@@ -107,15 +111,15 @@ async function checkTableSizes(group: Group, expected: number): Promise<void> {
   }
 }
 
-function buildRows(tableSize: number, steps: readonly WriterStats[]): Row[] {
+function buildRows(name: string, steps: readonly WriterStats[]): Row[] {
   const longestFirstMs = steps.flatMap((step) => step.latenciesMs).sort((a, b) => b - a)
   const pauses = longestFirstMs.filter((latencyMs) => latencyMs > pauseMsMin)
   const lastStep = steps.at(-1) as WriterStats
 
   return [
-    row(`pauses_${tableSize}`, pauses.length, 'pauses'),
-    row(`longest_pause_${tableSize}_ms`, longestFirstMs[0] as number, 'ms'),
-    row(`second_longest_pause_${tableSize}_ms`, longestFirstMs[1] as number, 'ms'),
-    row(`epochs_at_last_node_${tableSize}`, lastStep.epochs, 'epochs'),
+    row(`pauses_${name}`, pauses.length, 'pauses'),
+    row(`longest_pause_${name}_ms`, longestFirstMs[0] as number, 'ms'),
+    row(`second_longest_pause_${name}_ms`, longestFirstMs[1] as number, 'ms'),
+    row(`epochs_at_last_node_${name}`, lastStep.epochs, 'epochs'),
   ]
 }

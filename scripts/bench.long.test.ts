@@ -41,6 +41,7 @@ for (const [args, message] of [
   [['memory', '--minutes=0'], 'It must be a number above 0.'],
   [['core', '--minutes=1'], 'The benchmark "core" measures as long as it needs'],
   [['compare', '--only', 'raed'], 'has no part "raed"'],
+  [['core', '--report', '--quick'], 'cannot be used with'],
 ] as const) {
   test(`${args.join(' ')} is rejected before anything is measured`, () => {
     const { status, stderr, stdout } = bench(...args)

@@ -1,18 +1,12 @@
-// `npm run bench -- NAME`: runs a benchmark, prints its results, and compares them with their goals.
+// `npm run bench -- NAME`: runs a benchmark, prints its results, and compares them with their thresholds.
 
 import { createCli, main, Option, positiveNumber, UsageError } from '@quorate/server/internal/command-line'
 import { clusterUnavailable } from '@quorate/testkit'
-import {
-  type Bench,
-  type BenchContext,
-  benchNames,
-  type JudgedRow,
-  loadBench,
-  missedGoals,
-  readGoals,
-  withGoals,
-} from './bench/bench.ts'
+import { writePages } from '../bench/report/pages.ts'
+import { findCleanCommit, saveRawResults } from '../bench/report/raw-results.ts'
+import { type Bench, type BenchContext, benchNames, loadBench, type Row } from './bench/bench.ts'
 import { formatTable, formatVersions, hostVersions } from './bench/table.ts'
+import { findProblems, readThresholds, type Thresholds } from './bench/thresholds.ts'
 import { installCorosync } from './install-packages.ts'
 
 const cli = createCli('npm run bench --', 'Measures Quorate. docs/guides/performance.md has the results.')
@@ -33,11 +27,17 @@ const cli = createCli('npm run bench --', 'Measures Quorate. docs/guides/perform
     ).conflicts(['check', 'report']),
   )
   .option('--minutes <m>', 'how long to measure; only for the benchmark "memory"', positiveNumber)
-  .option('--check', 'exits with 1 if a result misses its goal in bench/goals.json')
-  .option('--report', 'writes the results into the documentation; only for "compare"')
+  .option('--check', 'exits with 1 if a result misses its goal or its regression limit')
+  .addOption(
+    new Option(
+      '--report',
+      'saves the results, and updates the documentation. Without a name, it uses the saved results',
+    ).conflicts('quick'),
+  )
   .option('--json', 'prints one JSON object and nothing else (use npm run --silent)')
   .action(async (name = '', options) => {
     if (options.list) return printBenchmarks()
+    if (options.report && name === '') return writePages()
     if (!benchNames().includes(name)) throw new UsageError(`Name one benchmark: ${benchNames().join(', ')}.`)
 
     await measure(name, options)
@@ -60,12 +60,9 @@ async function printBenchmarks(): Promise<void> {
   }
 }
 
-function checkOptions(name: string, bench: Bench, { minutes, report, only }: Options): void {
+function checkOptions(name: string, bench: Bench, { minutes, only }: Options): void {
   if (minutes !== undefined && !bench.takesMinutes) {
     throw new UsageError(`The benchmark "${name}" measures as long as it needs: omit --minutes.`)
-  }
-  if (report && !bench.report) {
-    throw new UsageError(`The benchmark "${name}" writes no report: omit --report.`)
   }
 
   const unknown = only?.find((prefix) => !bench.parts?.some((part) => part.startsWith(prefix)))
@@ -84,6 +81,9 @@ async function measure(name: string, options: Options): Promise<void> {
   const bench = await loadBench(name)
   checkOptions(name, bench, options)
 
+  // Fail now rather than after an hour of measuring.
+  const commit = report ? findCleanCommit() : null
+
   // With --json, nothing but the result may go to stdout.
   if (json) console.log = console.error
   if (bench.needsCluster) requireCluster(name)
@@ -95,14 +95,17 @@ async function measure(name: string, options: Options): Promise<void> {
     progress: (line) => console.error(line),
   })
 
-  const goals = readGoals(name)
-  const rows = withGoals(result.rows, goals)
+  const { rows } = result
+  const thresholds = readThresholds(name)
   const versions = { ...hostVersions(), ...result.versions }
-  if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows })}\n`)
-  else console.log(`${formatTable(rows)}\n\n${formatVersions(versions)}`)
+  if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows, thresholds })}\n`)
+  else console.log(`${formatTable(rows, thresholds)}\n\n${formatVersions(versions)}`)
 
-  if (report) await bench.report?.(rows, versions)
-  if (check) reportMissed(rows, goals)
+  if (commit !== null) {
+    saveRawResults(name, { commit, versions, rows })
+    await writePages()
+  }
+  if (check) reportProblems(rows, thresholds)
 }
 
 function requireCluster(name: string): void {
@@ -112,10 +115,10 @@ function requireCluster(name: string): void {
   if (reason !== null) throw new Error(`The benchmark "${name}" runs on a cluster of real daemons. ${reason}`)
 }
 
-function reportMissed(rows: readonly JudgedRow[], goals: Readonly<Record<string, number>>): void {
-  const missed = missedGoals(rows, goals)
-  for (const sentence of missed) console.error(sentence)
-  if (missed.length > 0) process.exitCode = 1
+function reportProblems(rows: readonly Row[], thresholds: Thresholds): void {
+  const problems = findProblems(rows, thresholds)
+  for (const sentence of problems) console.error(sentence)
+  if (problems.length > 0) process.exitCode = 1
 }
 
 await main(cli)

@@ -1,5 +1,5 @@
 // The state machine behind the counter and transfer workloads. It also has a plain key-value table, `values`,
-// which only embedded.ts uses.
+// for the benchmarks that put values directly into a replica.
 
 import { defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'

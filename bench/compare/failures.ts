@@ -16,7 +16,10 @@ interface RecoveryTimes {
   /** Time from killing the leader until another node accepts a write. */
   readonly failoverS: number
 
-  /** Time from restarting the killed node until it serves the writes that it missed. */
+  /** Time from restarting the killed node until it serves a read, if it has missed only a few writes. */
+  readonly rejoinS: number
+
+  /** The same time if the node has missed `missedMb`. The difference is the time for the transfer. */
   readonly catchUpS: number
 }
 
@@ -40,8 +43,9 @@ export async function measureFailures(run: Run): Promise<Row[]> {
     ringCatchUpS.push(ringOnly.catchUpS)
 
     for (const [name, system] of systemEntries<ServerSystem>({ client: shipped, etcd, zookeeper })) {
-      const { failoverS, catchUpS } = await measureLeaderCrash(run, system)
+      const { failoverS, rejoinS, catchUpS } = await measureLeaderCrash(run, system)
       results.add(name, 'fail_over_s', failoverS)
+      results.add(name, 'rejoin_s', rejoinS)
       results.add(name, 'catch_up_s', catchUpS)
     }
   }
@@ -62,18 +66,30 @@ async function measureLeaderCrash(
   const leader = cluster.node(await client.call<number>('leader'))
   const survivorIds = cluster.servers.filter((node) => node !== leader).map(({ id }) => id)
 
-  const killed = installation.kill(leader)
-  const recovered = client.call(`untilRecovered ${survivorIds.join(' ')}`)
-  const [failoverS] = await Promise.all([secondsUntil(recovered), killed])
+  const timeCrash = async (): Promise<number> => {
+    const killed = installation.kill(leader)
+    const recovered = client.call(`untilRecovered ${survivorIds.join(' ')}`)
+    const [seconds] = await Promise.all([secondsUntil(recovered), killed])
+    return seconds
+  }
 
+  const timeReturn = async (missedMb: number): Promise<number> => {
+    const upToDate = client.call(`untilUpToDate ${leader.id} ${missedMb}`)
+    const restarted = installation.restart(leader)
+    const [seconds] = await Promise.all([secondsUntil(upToDate), restarted])
+    return seconds
+  }
+
+  const failoverS = await timeCrash()
+  await client.call(`fill ${survivorIds[0]} 0`)
+  const rejoinS = await timeReturn(0)
+
+  await timeCrash()
   await client.call(`fill ${survivorIds[0]} ${effort.missedMb}`)
   if (blocksDirectChannel) await cluster.impair({ traffic: 'direct', lossRatio: 1 })
+  const catchUpS = await timeReturn(effort.missedMb)
 
-  const upToDate = client.call(`untilUpToDate ${leader.id} ${effort.missedMb}`)
-  const restarted = installation.restart(leader)
-  const [catchUpS] = await Promise.all([secondsUntil(upToDate), restarted])
-
-  return { failoverS, catchUpS }
+  return { failoverS, rejoinS, catchUpS }
 }
 
 /**

@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url'
 import { run } from '@quorate/test-support/tools'
 import { type CommandLine, LineProgram, normalPriority } from '../support/line-program.ts'
 import type { Installation } from './installation.ts'
-import type { Run } from './run.ts'
 
 export const goPackages: readonly string[] = ['golang-go', 'golang-etcd-server-dev']
 
@@ -22,7 +21,7 @@ export async function buildGoClient(folder: string): Promise<string> {
 
 /** Starts a client that speaks `api` to the cluster's servers, and waits until it is ready. */
 export function startGoClient(
-  { goClient }: Run,
+  { goClient }: { readonly goClient: string },
   api: 'etcd' | 'restate',
   { cluster, token = '' }: Pick<Installation, 'cluster' | 'token'>,
   port: number,

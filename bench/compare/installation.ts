@@ -24,6 +24,14 @@ interface InstallationOptions extends Pick<BenchmarkClusterOptions, 'servers' | 
   readonly totem?: Partial<typeof totemSettings>
 }
 
+/** CPU time, summed over all nodes. */
+export interface CpuTimes {
+  readonly serversMs: number
+
+  /** The time of the Corosync daemons, which only Quorate has. */
+  readonly daemonsMs: number
+}
+
 export class Installation {
   readonly cluster: BenchmarkCluster
   readonly servers: Servers
@@ -76,14 +84,16 @@ export class Installation {
     }
   }
 
-  /** Returns the CPU time that all servers and their Corosync daemons have used so far. */
-  readTotalCpuMs(): number {
-    let totalMs = 0
+  /** Returns the CPU time that the processes have used so far. */
+  readCpuTimes(): CpuTimes {
+    let serversMs = 0
+    let daemonsMs = 0
+
     for (const node of this.cluster.servers) {
-      totalMs += readCpuMs(this.servers.pid(node))
-      if (node.daemon.pid !== undefined) totalMs += readCpuMs(node.daemon.pid)
+      serversMs += readCpuMs(this.servers.pid(node))
+      if (node.daemon.pid !== undefined) daemonsMs += readCpuMs(node.daemon.pid)
     }
-    return totalMs
+    return { serversMs, daemonsMs }
   }
 
   /** Returns the CPU time that one server without callers has used so far, excluding its daemon. */

@@ -1,8 +1,8 @@
 // The settings and state that all parts of the comparison share.
 
 import type { BenchContext } from '../../scripts/bench/bench.ts'
+import type { Builds } from './builds.ts'
 import type { Results } from './rows.ts'
-import type { Shipped } from './shipped.ts'
 
 /** Determines how often, how long and with how much data the systems are measured. */
 export interface Effort {
@@ -32,15 +32,7 @@ export interface Effort {
 }
 
 /** One run of the benchmark. */
-export interface Run extends Pick<BenchContext, 'progress' | 'selects'> {
-  readonly shipped: Shipped
-
-  /** Path of the compiled go-client. */
-  readonly goClient: string
-
-  /** A temporary folder on the disk being measured. */
-  readonly folder: string
-
+export interface Run extends Builds, Pick<BenchContext, 'progress' | 'selects'> {
   readonly effort: Effort
   readonly results: Results
 }

@@ -14,11 +14,10 @@ import type { Run } from './run.ts'
 import { bankSystem, embeddedSystem, selfDrivenSystem, shippedCommand } from './shipped.ts'
 import { type NamedWorkload, runTrials, type Target, type Targets } from './trials.ts'
 import {
-  floorWorkloads,
   logicWorkloads,
+  pinnedWorkloads,
   storeWorkloads,
   systemEntries,
-  untunedWorkloads,
   type Workloads,
 } from './workloads.ts'
 
@@ -111,56 +110,50 @@ export async function measureStores(run: Run): Promise<void> {
     const { delayMs = 0 } = workload
     await quorate.cluster.setDelay(delayMs)
     await etcdInstallation.cluster.setDelay(delayMs)
-    await runTrials(run, targets, workload)
+
+    if (workload.systems.includes('minimal_c')) {
+      await runTrialsWithFloor(run, targets, workload)
+    } else {
+      await runTrials(run, targets, workload)
+    }
   }
 }
 
-/** Compares an embedded replica with the floor: the least that any safe commit on Corosync can cost. */
-export async function measureFloor(run: Run): Promise<void> {
-  const { shipped, effort, progress } = run
-  const workloads = selectWorkloads(run, floorWorkloads)
-  if (workloads.length === 0) return
+/**
+ * Measures a workload that includes the minimal programs. They run only during this workload, so that their
+ * daemons take no CPU time from the others.
+ */
+async function runTrialsWithFloor(run: Run, stores: Targets, workload: NamedWorkload): Promise<void> {
+  const { shipped, folder, effort, progress } = run
 
-  progress('Starting an embedded replica and the two minimal programs ...')
-  const cSystem = selfDrivenSystem([compile(new URL('minimal.c', import.meta.url), run.folder)])
+  progress('Starting the two minimal programs ...')
+  const cSystem = selfDrivenSystem([compile(new URL('minimal.c', import.meta.url), folder)])
   const nodeSystem = selfDrivenSystem(shippedCommand(shipped, 'minimal.ts'))
+  await using minimalC = await Installation.start(cSystem, join(folder, 'minimal-c'))
+  await using minimalNode = await Installation.start(nodeSystem, join(folder, 'minimal-node'))
 
-  const folder = join(run.folder, 'floor')
-  await using embedded = await Installation.start(embeddedSystem(shipped), join(folder, 'embedded'))
-  await using minimalC = await Installation.start(cSystem, join(folder, 'c'))
-  await using minimalNode = await Installation.start(nodeSystem, join(folder, 'node'))
-
-  const targets: Targets = {
-    embedded: defaultTarget(embedded),
-    minimal_c: defaultTarget(minimalC),
-    minimal_node: defaultTarget(minimalNode),
-  }
-  await callEach(targets, `write 1 ${6 * effort.warmUpMs}`)
-  for (const workload of workloads) await runTrials(run, targets, workload)
+  const floor: Targets = { minimal_c: defaultTarget(minimalC), minimal_node: defaultTarget(minimalNode) }
+  await callEach(floor, `write 1 ${6 * effort.warmUpMs}`)
+  await runTrials(run, { ...stores, ...floor }, workload)
 }
 
-/** Measures writes on a Corosync that `quorate cluster init` has not tuned. */
-export async function measureUntuned(run: Run): Promise<void> {
+/** Measures what the tuning of `quorate cluster init` gains, with everything else being equal. */
+export async function measureTuning(run: Run): Promise<void> {
   const { shipped, effort, progress } = run
-  const workloads = selectWorkloads(run, untunedWorkloads)
+  const workloads = selectWorkloads(run, pinnedWorkloads)
   if (workloads.length === 0) return
 
-  progress("Starting etcd, and Quorate with Corosync's default rotations ...")
-  const folder = join(run.folder, 'untuned')
-  const options = { totem: untunedTotem }
-  await using quorate = await Installation.start(shipped, join(folder, 'quorate'), options)
-  await using embedded = await Installation.start(embeddedSystem(shipped), join(folder, 'embedded'), options)
-  await using etcdInstallation = await Installation.start(etcd, join(folder, 'etcd'))
+  progress('Starting Quorate on a tuned and on an untuned Corosync ...')
+  const folder = join(run.folder, 'pinned')
+  await using tuned = await Installation.start(shipped, join(folder, 'tuned'))
+  await using untuned = await Installation.start(shipped, join(folder, 'untuned'), { totem: untunedTotem })
 
-  // Three real-time daemons that keep passing the token would otherwise take both cores from everything else.
-  quorate.pinDaemons()
-  embedded.pinDaemons()
+  // Untuned real-time daemons keep passing the token, and would take both cores from everything else. Pinning
+  // makes any cluster on this host faster, so the tuned one gets it too.
+  untuned.pinDaemons()
+  tuned.pinDaemons()
 
-  const targets: Targets = {
-    client: defaultTarget(quorate),
-    embedded: defaultTarget(embedded),
-    etcd: await startGrpcTarget(run, etcdInstallation, etcdPort),
-  }
+  const targets: Targets = { tuned: defaultTarget(tuned), untuned: defaultTarget(untuned) }
   await callEach(targets, `write 64 ${3 * effort.warmUpMs}`)
   for (const workload of workloads) await runTrials(run, targets, workload)
 }

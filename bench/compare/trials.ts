@@ -6,7 +6,7 @@ import type { CallStats } from '../support/callers.ts'
 import type { LineProgram } from '../support/line-program.ts'
 import type { Installation } from './installation.ts'
 import type { Run } from './run.ts'
-import { backgroundPutsPerSecond, type SystemName, type Workload } from './workloads.ts'
+import { backgroundPutsPerSecond, floorSystems, type SystemName, type Workload } from './workloads.ts'
 
 /** A running system, and the client through which it is measured. */
 export interface Target {
@@ -82,34 +82,37 @@ async function recordTrial(
   // A system that has been idle is slow at first, so give it a running start.
   if (!isAfterRest) await applyLoad(target, workload, measureMs / 5)
 
-  const totalCpuBeforeMs = installation.readTotalCpuMs()
+  const totalCpuBeforeMs = readTotalCpuMs(installation)
   const followerCpuBeforeMs = installation.readFollowerCpuMs()
   const { calls, backgroundPuts } = await applyLoad(target, workload, measureMs)
 
   results.add(system, name, name.endsWith('_ms') ? calls.p50Us / 1000 : calls.perSecond)
   if (p99Result) results.add(system, p99Result, calls.p99Us / 1000)
 
-  if (followerCpuResult) {
+  if (followerCpuResult && floorSystems.includes(system)) {
     const cpuMs = installation.readFollowerCpuMs() - followerCpuBeforeMs
     results.add(system, followerCpuResult, (1000 * cpuMs) / calls.count)
   }
 
   // An embedded replica's CPU time cannot be separated from that of its callers.
   if (cpuResult && system !== 'embedded') {
-    const cpuMs = installation.readTotalCpuMs() - totalCpuBeforeMs
+    const cpuMs = readTotalCpuMs(installation) - totalCpuBeforeMs
     results.add(system, cpuResult, (1000 * cpuMs) / calls.count)
   }
 
   if (backgroundResult && backgroundPuts) results.add(system, backgroundResult, backgroundPuts.perSecond)
 }
 
+function readTotalCpuMs(installation: Installation): number {
+  const { serversMs, daemonsMs } = installation.readCpuTimes()
+  return serversMs + daemonsMs
+}
+
 async function applyLoad(target: Target, workload: Workload, durationMs: number): Promise<LoadStats> {
-  const args = [workload.callers, durationMs]
-  if (workload.perSecond !== undefined) args.push(workload.perSecond)
   const writer = workload.backgroundResult ? target.backgroundWriter : undefined
 
   const [calls, backgroundPuts] = await Promise.all([
-    target.client.call<CallStats>(`${workload.command} ${args.join(' ')}`),
+    target.client.call<CallStats>(`${workload.command} ${workload.callers} ${durationMs}`),
     writer?.call<CallStats>(`write 64 ${durationMs} ${backgroundPutsPerSecond}`),
   ])
   return { calls, backgroundPuts }

@@ -10,6 +10,8 @@ export const systemTitles = {
   embedded: 'Quorate, embedded',
   minimal_c: 'minimal, in C',
   minimal_node: 'minimal, on Node.js',
+  tuned: 'Quorate, tuned Corosync',
+  untuned: 'Quorate, untuned Corosync',
   etcd: 'etcd',
   zookeeper: 'ZooKeeper',
   restate: 'Restate',
@@ -38,9 +40,6 @@ export interface Workload {
   readonly callers: number
   readonly systems: readonly SystemName[]
 
-  /** Rate at which calls start. Default: as fast as possible. */
-  readonly perSecond?: number
-
   /** True if all systems are left idle for a while before each trial. */
   readonly isAfterRest?: boolean
 
@@ -50,7 +49,7 @@ export interface Workload {
   /** Reports the CPU time per call of all servers together. */
   readonly cpuResult?: string
 
-  /** Reports the CPU time per call of one server that has no callers, excluding Corosync. */
+  /** Reports the CPU time per call of a server without callers, in each of the `floorSystems`. */
   readonly followerCpuResult?: string
 
   /** Reports the 99th percentile of the latency. */
@@ -69,7 +68,13 @@ const withEmbedded = [...clientAndEtcd, 'embedded'] as const
 const withGrpc = [...clientAndEtcd, 'grpc'] as const
 const allStores = [...withGrpc, 'embedded', 'zookeeper'] as const
 const logicSystems = ['etcd', 'client', 'embedded', 'restate'] as const
-const floorSystems = ['embedded', 'minimal_c', 'minimal_node'] as const
+const pinnedSystems = ['tuned', 'untuned'] as const
+
+/**
+ * The minimal programs set a floor for the cost of a single write, because they do only what any safe commit
+ * on Corosync must. They do not batch, and are therefore no floor for concurrent writes.
+ */
+export const floorSystems: readonly SystemName[] = ['embedded', 'minimal_c', 'minimal_node']
 
 /** Quorate and Restate run these on the server, whereas etcd's client has to use compare-and-swap. */
 export const logicWorkloads: Workloads = {
@@ -180,15 +185,9 @@ const writeWorkloads: Workloads = {
     title: 'a single put, ms',
     command: 'write',
     callers: 1,
-    systems: allStores,
+    systems: [...allStores, 'minimal_c', 'minimal_node'],
     p99Result: 'write_1_p99_ms',
-  },
-  write_paced_ms: {
-    title: 'a put at 100 puts/s, ms',
-    command: 'write',
-    callers: 64,
-    systems: withEmbedded,
-    perSecond: 100,
+    followerCpuResult: 'write_1_follower_cpu_us',
   },
   write_rested_per_s: {
     title: 'puts/s after 20 s of rest, 256 in flight',
@@ -200,48 +199,21 @@ const writeWorkloads: Workloads = {
 }
 
 /**
- * The minimal programs set a floor for the cost of a write: they do only what any safe commit on Corosync
- * must.
+ * Compares a Corosync that `quorate cluster init` has tuned with one that has the default
+ * `seqno_unchanged_const`. Both have their daemons pinned to one core.
  */
-export const floorWorkloads: Workloads = {
-  floor_1_ms: {
-    title: 'a single put, ms',
+export const pinnedWorkloads: Workloads = {
+  pinned_64_per_s: {
+    title: 'puts/s with pinned daemons, 64 in flight',
+    command: 'write',
+    callers: 64,
+    systems: pinnedSystems,
+  },
+  pinned_1_ms: {
+    title: 'a single put with pinned daemons, ms',
     command: 'write',
     callers: 1,
-    systems: floorSystems,
-    followerCpuResult: 'floor_1_cpu_us',
-  },
-  floor_64_per_s: {
-    title: 'puts/s, 64 in flight',
-    command: 'write',
-    callers: 64,
-    systems: floorSystems,
-  },
-}
-
-/**
- * Corosync has its default `seqno_unchanged_const`, as in a cluster that `quorate cluster init` has not
- * created.
- */
-export const untunedWorkloads: Workloads = {
-  untuned_64_per_s: {
-    title: 'puts/s, 64 in flight, untuned Corosync',
-    command: 'write',
-    callers: 64,
-    systems: withEmbedded,
-  },
-  untuned_1_ms: {
-    title: 'a single put, untuned Corosync, ms',
-    command: 'write',
-    callers: 1,
-    systems: withEmbedded,
-  },
-  untuned_paced_ms: {
-    title: 'a put at 100 puts/s, untuned Corosync, ms',
-    command: 'write',
-    callers: 64,
-    systems: withEmbedded,
-    perSecond: 100,
+    systems: pinnedSystems,
   },
 }
 
@@ -316,13 +288,12 @@ export type Titles = Readonly<Record<string, string>>
 function listTitles(workloads: Workloads): Titles {
   const titles: Record<string, string> = {}
 
-  for (const [name, { title, p99Result, followerCpuResult }] of Object.entries(workloads)) {
+  for (const [name, { title, p99Result }] of Object.entries(workloads)) {
     titles[name] = title
     if (p99Result) {
       const titleWithoutUnit = title.replace(/, ms$/, '').replace('/s', '')
       titles[p99Result] = `${titleWithoutUnit}, 99th percentile, ms`
     }
-    if (followerCpuResult) titles[followerCpuResult] = "a follower's CPU time for it, µs"
   }
 
   return titles
@@ -330,28 +301,50 @@ function listTitles(workloads: Workloads): Titles {
 
 const failureResults: Titles = {
   fail_over_s: 'from the kill of a node to the next put, s',
-  catch_up_s: 'first read on a node that has missed 40 MB, s',
+  rejoin_s: 'first read on a restarted node that has missed nothing, s',
+  catch_up_s: 'first read on a restarted node that has missed 40 MB, s',
   restart_empty_s: 'first read after the restart of an empty server, s',
   restart_busy_s: 'first read after a restart that follows a minute of puts, s',
 }
 
-/** The results that the report shows, by their heading. */
-export const resultGroups: Readonly<Record<string, Titles>> = {
-  'Logic on the server, against compare-and-swap': listTitles(logicWorkloads),
-  Reads: listTitles(readWorkloads),
-  Writes: listTitles({ ...writeWorkloads, ...untunedWorkloads }),
-  'The floor of a write': listTitles(floorWorkloads),
-  'Writes with network delay': listTitles(delayWorkloads),
-  'Locks and watches': listTitles(lockAndWatchWorkloads),
-  Failures: failureResults,
-  'Memory and CPU time': {
-    memory_mb: 'memory of a server after 50,000 small puts, MB',
-    write_64_cpu_us: 'CPU time of all servers for a put, µs',
-    read_64_cpu_us: 'CPU time of all servers for a read, µs',
-  },
+/** A table of the report, with a line for each result and a column for each system. */
+export interface ResultTable {
+  readonly heading: string
+  readonly titles: Titles
+  readonly systems: readonly SystemName[]
 }
 
-export const resultTitles: Titles = Object.assign({}, ...Object.values(resultGroups))
+const products = ['client', 'grpc', 'embedded', 'etcd', 'zookeeper', 'restate'] as const
+
+export const resultTables: readonly ResultTable[] = [
+  {
+    heading: 'Logic on the server, against compare-and-swap',
+    titles: listTitles(logicWorkloads),
+    systems: products,
+  },
+  { heading: 'Reads', titles: listTitles(readWorkloads), systems: products },
+  { heading: 'Writes', titles: listTitles(writeWorkloads), systems: products },
+  {
+    heading: 'The floor of a write',
+    titles: { write_1_ms: 'a single put, ms', write_1_follower_cpu_us: "a follower's CPU time for it, µs" },
+    systems: floorSystems,
+  },
+  { heading: "Corosync's tuning", titles: listTitles(pinnedWorkloads), systems: pinnedSystems },
+  { heading: 'Writes with network delay', titles: listTitles(delayWorkloads), systems: products },
+  { heading: 'Locks and watches', titles: listTitles(lockAndWatchWorkloads), systems: products },
+  { heading: 'Failures', titles: failureResults, systems: products },
+  {
+    heading: 'Memory and CPU time',
+    titles: {
+      memory_mb: 'memory of a server after 50,000 small puts, MB',
+      write_64_cpu_us: 'CPU time of all servers for a put, µs',
+      read_64_cpu_us: 'CPU time of all servers for a read, µs',
+    },
+    systems: products,
+  },
+]
+
+export const resultTitles: Titles = Object.assign({}, ...resultTables.map(({ titles }) => titles))
 
 /** The results for background puts, which only serve to confirm that each system was under the same load. */
 export const backgroundResults: readonly string[] = Object.values(storeWorkloads).flatMap(
@@ -363,8 +356,7 @@ export const parts: readonly string[] = [
   ...Object.keys({
     ...logicWorkloads,
     ...storeWorkloads,
-    ...floorWorkloads,
-    ...untunedWorkloads,
+    ...pinnedWorkloads,
     ...failureResults,
   }),
   'memory_mb',

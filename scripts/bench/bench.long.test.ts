@@ -1,60 +1,66 @@
 import { test } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
-import { missedGoals, type Row, readGoals, withGoals } from './bench.ts'
+import { equal, is, match } from 'uvu/assert'
+import type { Row } from './bench.ts'
 import { formatTable, formatValue } from './table.ts'
+import { findProblems, readThresholds, type Threshold } from './thresholds.ts'
 
 const throughput: Row = { name: 'throughput', value: 0.95, unit: '×', better: 'higher' }
 const latency: Row = { name: 'latency', value: 1.15, unit: '×', better: 'lower' }
 
-test('a result that equals its goal meets it', () => {
-  equal(missedGoals([throughput, latency], { throughput: 0.95, latency: 1.15 }), [])
+const goal = (value: number): Threshold => ({ kind: 'goal', value })
+const limit = (value: number): Threshold => ({ kind: 'regression limit', value })
+
+test('a result that equals its threshold meets it', () => {
+  equal(findProblems([throughput, latency], { throughput: goal(0.95), latency: limit(1.15) }), [])
 })
 
-test('a result misses its goal if it is too low or too high', () => {
-  equal(missedGoals([throughput], { throughput: 0.96 }), ['throughput is 0.95 ×; the goal is ≥ 0.96.'])
-  equal(missedGoals([latency], { latency: 1.1 }), ['latency is 1.15 ×; the goal is ≤ 1.1.'])
+test('a result misses its threshold if it is too low or too high', () => {
+  equal(findProblems([throughput, latency], { throughput: goal(0.96), latency: limit(1.1) }), [
+    'throughput is 0.95 ×, and misses its goal ≥ 0.96.',
+    'latency is 1.15 ×, and misses its regression limit ≤ 1.1.',
+  ])
 })
 
-test('NaN misses every goal', () => {
+test('NaN misses every threshold', () => {
   for (const row of [throughput, latency]) {
-    is(missedGoals([{ ...row, value: Number.NaN }], { [row.name]: 1 }).length, 1)
+    is(findProblems([{ ...row, value: Number.NaN }], { [row.name]: goal(1) }).length, 1)
   }
 })
 
 test('missing and duplicate results are reported', () => {
-  match(missedGoals([latency], { throughput: 1 }).join(), 'throughput has a goal but was not measured')
-  match(missedGoals([latency, latency], {}).join(), 'measured twice')
+  match(findProblems([latency], { throughput: goal(1) }).join(), 'throughput has a goal but was not measured')
+  match(findProblems([latency, latency], {}).join(), 'measured twice')
 })
 
-test('rows without a goal stay unchanged', () => {
-  equal(withGoals([throughput, latency], { latency: 2 }), [throughput, { ...latency, goal: 2 }])
+test('a benchmark may have both kinds of thresholds, or none', () => {
+  const kinds = Object.values(readThresholds('compare')).map(({ kind }) => kind)
+
+  equal([...new Set(kinds)], ['goal', 'regression limit'])
+  equal(readThresholds('no such bench'), {})
 })
 
-test('bench/goals.json need not have goals for every benchmark', () => {
-  equal(readGoals('no such bench'), {})
-  ok(Object.keys(readGoals('transport')).length > 0)
-})
-
-test('the table is aligned and shows which rows reach their goal', () => {
-  const table = formatTable([
+test('the table is aligned and shows which rows meet their threshold', () => {
+  const rows: Row[] = [
     { name: 'throughput', value: 1234.5, unit: 'msg/s', better: 'higher' },
-    { name: 'ratio', value: 0.5, unit: '×', better: 'higher', goal: 0.95 },
-    { name: 'p50', value: 1.1, unit: 'ms', better: 'lower', goal: 1.15 },
-  ])
+    { name: 'ratio', value: 0.5, unit: '×', better: 'higher' },
+    { name: 'p50', value: 1.1, unit: 'ms', better: 'lower' },
+  ]
+
+  const table = formatTable(rows, { ratio: goal(0.95), p50: limit(1.15) })
 
   equal(table.split('\n'), [
-    '             value  unit   goal',
+    '             value  unit   threshold',
     'throughput    1235  msg/s',
-    'ratio       0.5000  ×      ≥ 0.95  MISSED',
-    'p50          1.100  ms     ≤ 1.15  ok',
+    'ratio       0.5000  ×      goal ≥ 0.95              MISSED',
+    'p50          1.100  ms     regression limit ≤ 1.15  ok',
   ])
 })
 
 test('the table shows the range of repeated measurements', () => {
-  const table = formatTable([{ ...latency, range: [1.1, 30] }, latency])
+  const table = formatTable([{ ...latency, range: [1.1, 30] }, latency], {})
 
   equal(table.split('\n'), [
-    '         value  unit  from … to      goal',
+    '         value  unit  from … to      threshold',
     'latency  1.150  ×     1.100 … 30.00',
     'latency  1.150  ×',
   ])

@@ -1,13 +1,13 @@
-// The interface of a benchmark, and the functions that load benchmarks and compare their results with goals.
+// The interface of a benchmark, and the functions that find and load benchmarks.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from '@quorate/test-support/workspace'
 
 /** One measurement, which is a row in the table of results. */
 export interface Row {
-  /** Unique within the benchmark, because goals refer to it. */
+  /** Unique within the benchmark, because thresholds and reports refer to it. */
   readonly name: string
 
   readonly value: number
@@ -71,10 +71,10 @@ export interface Bench {
   /** Names from which `--only` can choose. */
   readonly parts?: readonly string[]
 
-  run(context: BenchContext): Promise<BenchResult>
+  /** Titles of the rows that docs/guides/performance.md lists, by the rows' names. */
+  readonly published: Readonly<Record<string, string>>
 
-  /** Writes the results into docs/guides/performance.md and README.md, for `--report`. */
-  report?(rows: readonly JudgedRow[], versions: BenchResult['versions']): Promise<void>
+  run(context: BenchContext): Promise<BenchResult>
 }
 
 /** Returns the names of all benchmarks, which are the files directly in `bench/`. */
@@ -92,58 +92,4 @@ export async function loadBench(name: string): Promise<Bench> {
   if (loaded.bench === undefined) throw new Error(`bench/${name}.ts must export \`bench: Bench\`.`)
 
   return loaded.bench
-}
-
-/** Goals by row name: a minimum, or a maximum where lower is better. */
-export type Goals = Readonly<Record<string, number>>
-
-export interface JudgedRow extends Row {
-  readonly goal?: number
-}
-
-/** Reads a benchmark's goals from bench/goals.json. */
-export function readGoals(bench: string): Goals {
-  const text = readFileSync(join(root, 'bench/goals.json'), 'utf8')
-  return (JSON.parse(text) as Record<string, Goals>)[bench] ?? {}
-}
-
-export function withGoals(rows: readonly Row[], goals: Goals): JudgedRow[] {
-  return rows.map((row) => {
-    const goal = goals[row.name]
-    return goal === undefined ? row : { ...row, goal }
-  })
-}
-
-/** Returns whether a result meets its goal, which NaN never does. */
-export function reaches({ value, better }: Row, goal: number): boolean {
-  return better === 'higher' ? value >= goal : value <= goal
-}
-
-export function formatGoal({ better }: Row, goal: number): string {
-  return `${better === 'higher' ? '≥' : '≤'} ${goal}`
-}
-
-/**
- * Returns a sentence for each row that misses its goal or was measured twice, and for each goal without a
- * row.
- */
-export function missedGoals(rows: readonly Row[], goals: Goals): string[] {
-  const problems: string[] = []
-
-  for (const row of rows) {
-    const goal = goals[row.name]
-    if (goal !== undefined && !reaches(row, goal)) {
-      problems.push(`${row.name} is ${row.value} ${row.unit}; the goal is ${formatGoal(row, goal)}.`)
-    }
-  }
-
-  const names = rows.map(({ name }) => name)
-  for (const name of Object.keys(goals)) {
-    if (!names.includes(name)) problems.push(`${name} has a goal but was not measured.`)
-  }
-  for (const [index, name] of names.entries()) {
-    if (names.indexOf(name) !== index) problems.push(`${name} was measured twice.`)
-  }
-
-  return problems
 }

@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs'
 import { cpus, release } from 'node:os'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
-import { formatGoal, type JudgedRow, reaches } from './bench.ts'
+import type { Row } from './bench.ts'
+import { formatThreshold, meets, type Threshold, type Thresholds } from './thresholds.ts'
 
-const headings = ['', 'value', 'unit', 'from … to', 'goal', '']
+const headings = ['', 'value', 'unit', 'from … to', 'threshold', '']
 const valueColumn = 1
 const rangeColumn = 3
 
@@ -20,18 +21,17 @@ export function formatValue(value: number): string {
   return value.toFixed(Math.min(decimals, decimalsMax))
 }
 
-function formatCells(row: JudgedRow): string[] {
+function formatCells(row: Row, threshold: Threshold | undefined): string[] {
   const range = row.range?.map(formatValue).join(' … ') ?? ''
   const measurement = [row.name, formatValue(row.value), row.unit, range]
-  if (row.goal === undefined) return [...measurement, '', '']
+  if (threshold === undefined) return [...measurement, '', '']
 
-  const goal = formatGoal(row, row.goal)
-  return [...measurement, goal, reaches(row, row.goal) ? 'ok' : 'MISSED']
+  return [...measurement, formatThreshold(row, threshold), meets(row, threshold) ? 'ok' : 'MISSED']
 }
 
-/** Returns an aligned table of results and goals. The range column is omitted if it would be empty. */
-export function formatTable(rows: readonly JudgedRow[]): string {
-  const all = [headings, ...rows.map(formatCells)]
+/** Returns an aligned table of results and thresholds. The range column is omitted if it would be empty. */
+export function formatTable(rows: readonly Row[], thresholds: Thresholds): string {
+  const all = [headings, ...rows.map((row) => formatCells(row, thresholds[row.name]))]
   const lines = rows.some(({ range }) => range) ? all : all.map((line) => line.toSpliced(rangeColumn, 1))
 
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)))

@@ -4,31 +4,33 @@
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { missingRestate } from '../../bench/compare/restate.ts'
-import { benchNames, loadBench, type Row, readGoals } from '../../scripts/bench/bench.ts'
+import { benchNames, loadBench, type Row } from '../../scripts/bench/bench.ts'
+import { readThresholds } from '../../scripts/bench/thresholds.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing } from '../support/peers.ts'
 import { run } from '../support/tools.ts'
 
 const onDaemons = clusterTest('benchmarks on daemons')
-const withPeers = clusterTest('the comparison', findMissing('etcd'))
+const withPeers = clusterTest('the comparisons', findMissing('etcd'))
 if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 
 function chooseSuite(name: string, needsCluster: boolean) {
-  if (name === 'compare') return withPeers
+  if (name === 'compare' || name === 'load') return withPeers
   return needsCluster ? onDaemons : test
 }
 
 for (const name of benchNames()) {
-  const { needsCluster = false } = await loadBench(name)
+  const { needsCluster = false, published } = await loadBench(name)
   const suite = chooseSuite(name, needsCluster)
 
-  suite(`the "${name}" benchmark runs, and reports a result for each of its goals`, async () => {
+  suite(`the "${name}" benchmark runs, and reports each result that is published or has a threshold`, async () => {
     const args = [...process.execArgv, 'scripts/bench.ts', name, '--smoke', '--json']
 
     const { rows } = JSON.parse(await run(process.execPath, args)) as { readonly rows: readonly Row[] }
     ok(rows.length > 0)
 
-    const unmeasured = Object.keys(readGoals(name)).filter((goal) => !rows.some((row) => row.name === goal))
+    const expected = Object.keys({ ...readThresholds(name), ...published })
+    const unmeasured = expected.filter((rowName) => !rows.some((row) => row.name === rowName))
     equal(unmeasured, [])
   })
 }

@@ -1,0 +1,95 @@
+// The report's plot and tables of latency against offered load.
+
+import { systemTitles } from '../compare/workloads.ts'
+import {
+  type LoadResult,
+  type LoadSystem,
+  loadRowName,
+  loadSystems,
+  offeredRates,
+  sustainedShareMin,
+} from '../load/steps.ts'
+import { formatNumber, formatTable } from './markdown.ts'
+import { type LatencyPoint, plotLatencies } from './plots.ts'
+import type { RowsByName } from './raw-results.ts'
+
+/** The results of one system at one rate. */
+interface Step {
+  readonly isSustained: boolean
+  get(result: LoadResult): number
+}
+
+/** Returns `null` if the system was already saturated at a lower rate. */
+function findStep(rows: RowsByName, system: LoadSystem, rate: number): Step | null {
+  if (!rows.has(loadRowName(system, rate, 'achieved_per_s'))) return null
+
+  const get = (result: LoadResult) => rows.get(loadRowName(system, rate, result))?.value as number
+  return { isSustained: get('achieved_per_s') >= sustainedShareMin * rate, get }
+}
+
+/** Leaves out the saturated steps, because their latency only says how long the measurement lasted. */
+export function plotLoad(rows: RowsByName): Promise<string> {
+  const points: LatencyPoint[] = []
+
+  for (const system of loadSystems) {
+    for (const rate of offeredRates) {
+      const step = findStep(rows, system, rate)
+      if (step === null || !step.isSustained) continue
+
+      points.push({
+        system: systemTitles[system],
+        rate,
+        p50Ms: step.get('p50_ms'),
+        p99Ms: step.get('p99_ms'),
+      })
+    }
+  }
+
+  return plotLatencies(points)
+}
+
+export function formatLoad(rows: RowsByName): string {
+  return [
+    'Each cell has the median and the 99th percentile of the latency, in ms:',
+    formatSteps(rows, formatLatencies),
+    "The next table shows how much of the two cores is busy, as the sum of Corosync's three daemons, the three servers and the client:",
+    formatSteps(rows, formatCores),
+  ].join('\n\n')
+}
+
+/** Formats a table with a line per rate and a column per system. */
+function formatSteps(rows: RowsByName, formatStep: (step: Step, system: LoadSystem) => string): string {
+  const body: string[][] = []
+
+  for (const rate of offeredRates) {
+    const cells = loadSystems.map((system) => {
+      const step = findStep(rows, system, rate)
+      return step === null ? '' : formatStep(step, system)
+    })
+    if (cells.some((cell) => cell !== '')) body.push([formatNumber(rate), ...cells])
+  }
+
+  return formatTable(['offered puts/s', ...loadSystems.map((system) => systemTitles[system])], body)
+}
+
+function formatLatencies({ isSustained, get }: Step): string {
+  if (!isSustained) return `saturated at ${formatNumber(get('achieved_per_s'))}/s`
+  return `${formatNumber(get('p50_ms'))} / ${formatNumber(get('p99_ms'))}`
+}
+
+function formatCores({ get }: Step, system: LoadSystem): string {
+  const daemons = get('daemon_cores')
+  const servers = get('server_cores')
+  const client = get('client_cores')
+
+  // etcd has no daemons, and the callers of an embedded replica run inside one of its three servers.
+  const cores = {
+    client: [daemons, servers, client],
+    embedded: [daemons, servers + client],
+    etcd: [servers, client],
+  }[system]
+
+  const terms = cores.map((value) => value.toFixed(2))
+  const total = terms.reduce((sum, term) => sum + Number(term), 0)
+  return `${terms.join(' + ')} = ${total.toFixed(2)}`
+}
