@@ -41,6 +41,9 @@ interface Measurement {
 
   /** Like `arrivalMs`, but at the peak rate. */
   readonly busyArrivalMs: number
+
+  /** Median time from a call to its response, at the moderate rate. */
+  readonly responseMs: number
 }
 
 interface Trial {
@@ -58,10 +61,6 @@ interface Trial {
 export const bench: Bench = {
   description: 'commands without watches, and with 1,000 and 10,000 that each select their own rows',
   needsCluster: true,
-
-  published: {
-    commands_1000_vs_alone: 'rate of commands while 1,000 watches are open, relative to none',
-  },
 
   async run({ effort, progress }) {
     const { trials, teams, measureMs } = efforts[effort]
@@ -132,13 +131,13 @@ async function measureWrites(
   await write(writer, measureMs, moderatePerSecond)
   await drainArrivalMs(watcher)
 
-  await write(writer, measureMs, moderatePerSecond)
+  const { p50Us } = await write(writer, measureMs, moderatePerSecond)
   const arrivalMs = await drainArrivalMs(watcher)
 
   const { perSecond } = await write(writer, measureMs)
   const busyArrivalMs = await drainArrivalMs(watcher)
 
-  return { perSecond, arrivalMs, busyArrivalMs }
+  return { perSecond, arrivalMs, busyArrivalMs, responseMs: p50Us / 1000 }
 }
 
 function write(
@@ -173,6 +172,7 @@ function buildWatchRows(
 ): Row[] {
   return [
     ratioRow(`commands_${watches}_vs_alone`, pluck(trials, 'perSecond'), baselineRates, 'higher'),
+    ratioRow(`arrival_${watches}_vs_response`, pluck(trials, 'arrivalMs'), pluck(trials, 'responseMs')),
     medianRow(`arrival_${watches}_ms`, pluck(trials, 'arrivalMs'), 'ms'),
     medianRow(`arrival_${watches}_busy_ms`, pluck(trials, 'busyArrivalMs'), 'ms'),
   ]

@@ -92,7 +92,7 @@ interface Retained {
  * several commands.
  */
 function boundBytes({ retentions = 1, archives = 0 }: Retained): number {
-  const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes / 4)
+  const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes)
   const log = retentions * limits.retainedBytesMax + sinceSnapshot + bytesDuringSnapshot
   return log + 2 * snapshotBytes + archives * (log + snapshotBytes + 4 * mebibyte) + 16 * mebibyte
 }

@@ -48,20 +48,22 @@ interface EncodedChunk {
 const snapshotBytesPerCommand = 2048
 
 /**
- * Returns the size that the log may reach before the next snapshot is worth its cost.
+ * Returns whether the log is long enough for a new snapshot to be worth its cost.
  *
  * Frequent snapshots waste CPU time and disk writes, whereas rare ones leave a long log for a restart to
  * replay. The log may normally grow as large as the last snapshot, so that we write about one byte of
  * snapshot for each byte of log. But the time for a replay depends more on the number of commands than on
- * their size. If the log has so many commands that replaying them would take longer than restoring the
- * snapshot, it may reach only a quarter of that size.
+ * their size, so the log is cut earlier once replaying it would take longer than restoring the snapshot. It
+ * may always reach a quarter of the snapshot, which bounds the cost of snapshots for tiny commands.
  *
  * For example, a snapshot of 100 MiB is followed by 100 MiB of commands of 10 KiB, by 50 MiB of commands of
  * 1 KiB, or by 25 MiB of commands of up to 512 bytes.
  */
-function computeLogLimit(commands: number, snapshotBytes: number): number {
+function hasOutgrown({ bytes, commands }: LogSize, snapshotBytes: number): boolean {
+  if (bytes > snapshotBytes) return true
+
   const isSlowToReplay = commands * snapshotBytesPerCommand > snapshotBytes
-  return isSlowToReplay ? snapshotBytes / 4 : snapshotBytes
+  return isSlowToReplay && bytes > snapshotBytes / 4
 }
 
 export class Compaction {
@@ -119,8 +121,7 @@ export class Compaction {
     if (machineVersion > this.#baseVersion) return true
 
     const isSnapshotOld = nowMs - this.#lastStartMs > timeouts.snapshotMs
-    const logLimit = computeLogLimit(this.#log.commands, this.#snapshotBytes)
-    const isLogLarge = this.logBytes > Math.max(limits.logBytesMax, logLimit)
+    const isLogLarge = this.logBytes > limits.logBytesMax && hasOutgrown(this.#log, this.#snapshotBytes)
     return isSnapshotOld || isLogLarge
   }
 
