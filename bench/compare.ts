@@ -38,10 +38,9 @@ export const bench: Bench = {
   // The report has separate tables for the comparison itself.
   published: {
     ring_catch_up_s: 'first read on a node that has missed 40 MB, while a firewall blocks the direct channel',
-    replica_cpu_9_vs_3: "a replica's CPU time for a put among nine nodes, relative to three",
-    embedded_write_1_vs_minimal_node:
-      'latency of a single embedded put, relative to the minimal program on Node.js',
-    client_restart_busy_vs_empty: 'time for a restart after a minute of puts, relative to an empty server',
+    replica_cpu_9_vs_3: "a replica's CPU time for a put in µs, among nine nodes and among three",
+    embedded_write_1_vs_minimal_node: 'a single put in ms, embedded and in the minimal program on Node.js',
+    client_restart_busy_vs_empty: 'a restart in seconds, after a minute of puts and of an empty server',
   },
 
   async run(context) {

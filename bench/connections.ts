@@ -76,7 +76,7 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    p50_vs_alone: 'latency of a put while 200 pages and 2,000 lock clients are connected, relative to none',
+    p50_vs_alone: 'latency of a write in µs, with 200 open pages and 2,000 lock clients, and without them',
   },
 
   async run({ effort: effortName, progress }) {

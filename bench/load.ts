@@ -91,8 +91,11 @@ async function raiseLoad(
     progress(`${rate} puts/s ...`)
 
     const trialsBySystem = new Map([...unsaturated].map((system) => [system, [] as Trial[]]))
+    const order = [...trialsBySystem]
     for (let trial = 1; trial <= effort.trials; trial++) {
-      for (const [system, trials] of trialsBySystem) {
+      // Alternate the order, because one system may still be collecting garbage when the next one starts.
+      order.reverse()
+      for (const [system, trials] of order) {
         trials.push(await measureTrial(targets[system], rate, effort))
       }
     }

@@ -29,7 +29,7 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    held_cpu_vs_empty: 'CPU time for a grant while 100,000 locks are held, relative to none',
+    held_cpu_vs_empty: 'CPU time for a grant in µs, while 100,000 locks are held and while none is',
   },
 
   async run(context) {

@@ -11,7 +11,7 @@ import { compilePeer } from './support/compile.ts'
 import { type CommandLine, sourceCommand } from './support/line-program.ts'
 import type { JoinStats } from './support/replicas/member.ts'
 import { Members } from './support/replicas/members.ts'
-import { divideTrials, median, pluck, quantile, row } from './support/results.ts'
+import { median, medianRow, pluck, quantile, ratioRow, row } from './support/results.ts'
 import { Peers } from './transport/peers.ts'
 
 interface Effort {
@@ -84,11 +84,10 @@ export const bench: Bench = {
   published: {
     commits_per_s_256: 'commands of 100 bytes without a disk, 256 in flight on one node',
     commits_per_s_3x256: 'the same with 256 in flight on each of the three nodes',
-    commit_p50_us: 'latency of a single command without a disk',
-    commit_p50_over_rtt: 'that latency, relative to the round trip of a bare CPG message',
-    transfer_mb_per_s: 'rate at which a joiner receives a state of 200 MB',
-    transfer_p99_over_idle: "a writer's 99th percentile during that transfer, relative to the time before",
-    transfer_gap_ms: "the writer's slowest command during that transfer",
+    commit_p50_over_rtt: 'latency in µs of a single command without a disk, and of a bare CPG message',
+    transfer_mb_per_s: 'rate at which a joiner without a disk receives a snapshot of 200 MB',
+    transfer_p99_over_idle: "a writer's 99th percentile in µs, during that transfer and before it",
+    transfer_gap_ms: "the writer's slowest command in a typical transfer",
     failover_process_ms: "pause of the commits when a replica's process is killed",
   },
 
@@ -145,16 +144,16 @@ async function measureCommits({ cluster, members, effort, progress }: Setup): Pr
 
   const commitUs = pluck(serial, 'p50Us')
   return [
-    row('commit_p50_over_rtt', median(divideTrials(commitUs, roundTripUs)), '×'),
+    ratioRow('commit_p50_over_rtt', commitUs, roundTripUs),
     row('commit_p50_us', median(commitUs), 'µs'),
     row('commit_p99_us', median(pluck(serial, 'p99Us')), 'µs'),
     row('rtt_p50_us', median(roundTripUs), 'µs'),
     row('commits_per_s_1', median(pluck(serial, 'perSecond')), 'commits/s', 'higher'),
-    row('commits_per_s_256', median(pluck(concurrent, 'perSecond')), 'commits/s', 'higher'),
+    medianRow('commits_per_s_256', pluck(concurrent, 'perSecond'), 'commits/s', 'higher'),
     row('commit_p50_256_us', median(pluck(concurrent, 'p50Us')), 'µs'),
     row('commit_p99_256_us', median(pluck(concurrent, 'p99Us')), 'µs'),
     row('origin_cpu_per_commit_256_us', median(pluck(concurrent, 'cpuUs')), 'µs'),
-    row('commits_per_s_3x256', median(totalRates), 'commits/s', 'higher'),
+    medianRow('commits_per_s_3x256', totalRates, 'commits/s', 'higher'),
   ]
 }
 
@@ -187,7 +186,7 @@ async function measureFailovers({ cluster, members, effort, progress }: Setup): 
   }
 
   return [
-    row('failover_process_ms', median(processGapsMs), 'ms'),
+    medianRow('failover_process_ms', processGapsMs, 'ms'),
     row('failover_process_max_ms', Math.max(...processGapsMs), 'ms'),
     row('failover_node_ms', median(nodeGapsMs), 'ms'),
     row('failover_node_max_ms', Math.max(...nodeGapsMs), 'ms'),
@@ -217,7 +216,8 @@ async function measureTransfers({ cluster, members, effort, progress }: Setup): 
   await members.call(originId, `fill ${stateMegabytes}`)
 
   const rates: number[] = []
-  const p99Ratios: number[] = []
+  const idleP99Us: number[] = []
+  const transferP99Us: number[] = []
   const gapsMs: number[] = []
   for (let trial = 1; trial <= effort.transfers; trial++) {
     progress(`Sending the state to a joiner, ${trial} of ${effort.transfers} ...`)
@@ -228,7 +228,8 @@ async function measureTransfers({ cluster, members, effort, progress }: Setup): 
     ])
 
     rates.push((stateMegabytes / readyAfterMs) * 1000)
-    p99Ratios.push((1000 * quantile(latenciesMs, 0.99)) / baseline.p99Us)
+    idleP99Us.push(baseline.p99Us)
+    transferP99Us.push(1000 * quantile(latenciesMs, 0.99))
     gapsMs.push(quantile(latenciesMs, 1))
     await members.kill(victimId)
   }
@@ -240,10 +241,10 @@ async function measureTransfers({ cluster, members, effort, progress }: Setup): 
   const ringBytes = (await readRingBytes(cluster.node(victimId))) - ringBytesBefore
 
   return [
-    row('transfer_mb_per_s', median(rates), 'MB/s', 'higher'),
+    medianRow('transfer_mb_per_s', rates, 'MB/s', 'higher'),
     row('transfer_min_mb_per_s', Math.min(...rates), 'MB/s', 'higher'),
-    row('transfer_p99_over_idle', median(p99Ratios), '×'),
-    row('transfer_gap_ms', median(gapsMs), 'ms'),
+    ratioRow('transfer_p99_over_idle', transferP99Us, idleP99Us),
+    medianRow('transfer_gap_ms', gapsMs, 'ms'),
     row('transfer_ring_percent', (100 * ringBytes) / snapshotBytes, '%'),
   ]
 }

@@ -7,7 +7,7 @@ import { CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
 import { type CompiledPeer, compilePeer, packageVersion, runTool } from './support/compile.ts'
 import { schedulingClass, sourceCommand } from './support/line-program.ts'
-import { row } from './support/results.ts'
+import { ratioRow, row } from './support/results.ts'
 import {
   type Contestants,
   compareRoundTrips,
@@ -56,11 +56,10 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    throughput_ratio_64:
-      'throughput of our CPG transport with 64-byte messages, relative to a C program that does not pack them',
-    throughput_unpacked_ratio_64: 'the same throughput if we do not pack them either',
-    throughput_ratio_16384: 'throughput with messages of 16 KiB, relative to C',
-    rtt_p50_ratio_64: 'round trip of a 64-byte message, relative to C',
+    throughput_unpacked_ratio_64: 'messages/s of 64 bytes, through our bindings and in a C program',
+    throughput_ratio_64: 'the same when our transport packs several messages into one, which is its default',
+    throughput_ratio_16384: 'messages/s of 16 KiB, through our bindings and in C',
+    rtt_p50_ratio_64: 'round trip of 64 bytes in µs, through our bindings and in C',
   },
 
   async run(context) {
@@ -122,24 +121,24 @@ async function measureLoads(contestants: Contestants, context: BenchContext): Pr
   return rows
 }
 
-function buildThroughputRows(bytes: number, { kind, value, ratioToC }: Result<number>): Row[] {
+function buildThroughputRows(bytes: number, { kind, value, trials, trialsOfC }: Result<number>): Row[] {
   const rows = [
     row(`throughput_${kind}_${bytes}`, value, 'msg/s', 'higher'),
     row(`throughput_${kind}_${bytes}_mb`, (value * bytes) / 1e6, 'MB/s', 'higher'),
   ]
-  if (ratioToC === undefined || kind === 'c') return rows
+  if (trialsOfC.length === 0 || kind === 'c') return rows
 
-  return [row(ratioName('throughput', kind, bytes), ratioToC, '×', 'higher'), ...rows]
+  return [ratioRow(ratioName('throughput', kind, bytes), trials, trialsOfC, 'higher'), ...rows]
 }
 
-function buildRoundTripRows(bytes: number, { kind, value, ratioToC }: Result<RoundTrips>): Row[] {
+function buildRoundTripRows(bytes: number, { kind, value, trials, trialsOfC }: Result<RoundTrips>): Row[] {
   const rows = [
     row(`rtt_p50_${kind}_${bytes}_us`, value.p50Us, 'µs'),
     row(`rtt_p99_${kind}_${bytes}_us`, value.p99Us, 'µs'),
   ]
-  if (ratioToC === undefined || kind === 'c') return rows
+  if (trialsOfC.length === 0 || kind === 'c') return rows
 
-  return [row(ratioName('rtt_p50', kind, bytes), ratioToC, '×'), ...rows]
+  return [ratioRow(ratioName('rtt_p50', kind, bytes), trials, trialsOfC), ...rows]
 }
 
 /** Returns a name such as `throughput_unpacked_ratio_64`. The default kind, `node`, is left out. */

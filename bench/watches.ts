@@ -62,6 +62,10 @@ export const bench: Bench = {
   description: 'commands without watches, and with 1,000 and 10,000 that each select their own rows',
   needsCluster: true,
 
+  published: {
+    commands_1000_vs_alone: 'commands/s while 1,000 watches are open, and without watches',
+  },
+
   async run({ effort, progress }) {
     const { trials, teams, measureMs } = efforts[effort]
 

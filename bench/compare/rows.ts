@@ -2,7 +2,7 @@
 // Quorate's ratios to the other systems. The name of a result ends in its unit, as in `write_1_ms`.
 
 import type { Row } from '../../scripts/bench/bench.ts'
-import { median, medianRow, ratioRow } from '../support/results.ts'
+import { medianRow, ratioRow } from '../support/results.ts'
 import { backgroundResults, resultTitles, type SystemName, systemNames } from './workloads.ts'
 
 const unitsBySuffix = { per_s: '/s', ms: 'ms', us: 'µs', s: 's', mb: 'MB' }
@@ -60,9 +60,7 @@ export class Results {
       const trials = this.get(system, result)
       const baselineTrials = this.get(baseline, result)
       if (trials.length > 0 && baselineTrials.length > 0) {
-        // Divide the medians, as a reader of the tables would. The range still comes from single trials.
-        const ratios = ratioRow(ratioRowName(system, result, baseline), trials, baselineTrials, better)
-        rows.push({ ...ratios, value: median(trials) / median(baselineTrials) })
+        rows.push(ratioRow(ratioRowName(system, result, baseline), trials, baselineTrials, better))
       }
     }
 

@@ -3,7 +3,7 @@
 import { benchNames, loadBench, type Row } from '../../scripts/bench/bench.ts'
 import { formatVersions } from '../../scripts/bench/table.ts'
 import { formatThreshold, meets, readThresholds, type Threshold } from '../../scripts/bench/thresholds.ts'
-import { formatNumber, formatTable, notMeasured } from './markdown.ts'
+import { formatNumber, formatTable, notMeasured, roundAsPrinted } from './markdown.ts'
 import { readRawResults, readRows } from './raw-results.ts'
 
 /**
@@ -36,12 +36,19 @@ export async function formatSummary(benches: readonly string[]): Promise<string>
 function formatResult(row: Row | undefined, threshold: Threshold | undefined): [string, string] {
   if (row === undefined) return [notMeasured, '']
 
-  const separator = row.unit === '×' ? '' : ' '
-  const result = `${formatNumber(row.value)}${separator}${row.unit}`
+  const result = formatMeasurement(row)
   if (threshold === undefined) return [result, '']
 
   const verdict = meets(row, threshold) ? 'met' : '**missed**'
   return [result, `${formatThreshold(row, threshold)}: ${verdict}`]
+}
+
+function formatMeasurement({ value, unit, operands }: Row): string {
+  if (operands === undefined) return `${formatNumber(value)} ${unit}`.replace(' ×', '×')
+
+  const [dividend, divisor] = operands
+  const ratio = roundAsPrinted(dividend) / roundAsPrinted(divisor)
+  return `${formatNumber(dividend)} / ${formatNumber(divisor)} = ${formatNumber(ratio)}×`
 }
 
 /** Links to the raw results. Benchmarks that ran on the same commit and the same software share a line. */

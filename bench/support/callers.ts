@@ -18,6 +18,12 @@ export interface CallStats {
 }
 
 /**
+ * A timer may fire this much too late. Paced callers therefore wake up early, so that their own timer does
+ * not count as latency. The latency of a call that starts early counts from its start.
+ */
+const timerResolutionMs = 1
+
+/**
  * Repeats `call` for `durationMs`, and then waits for the calls that are still in flight.
  *
  * With `perSecond`, the calls follow a fixed schedule, and each latency counts from the time when the call
@@ -50,9 +56,10 @@ export async function measureCalls(
 
       // Always make the first call, so that there is a result even if this process was paused throughout.
       if (Math.max(nowMs, dueMs) >= endMs && scheduledCalls > 1) return
-      if (dueMs > nowMs) await sleep(dueMs - nowMs)
 
-      // A timer may fire slightly early.
+      const pauseMs = dueMs - nowMs - timerResolutionMs
+      if (pauseMs > 0) await sleep(pauseMs)
+
       const callStartMs = Math.min(dueMs, performance.now())
       await call(caller)
       const returnMs = performance.now()

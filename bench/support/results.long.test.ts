@@ -13,10 +13,11 @@ test('a result has the median and the range of its values', () => {
   })
 })
 
-test('a ratio compares values that were measured in the same trial of a benchmark', () => {
-  // The ratios of the three trials are 2, 2 and 0.5. Dividing the medians would give 0.5 instead of 2.
-  equal(ratioRow('ours', [2, 20, 2], [1, 10, 4]).range, [0.5, 2])
-  equal(ratioRow('ours', [2, 20, 2], [1, 10, 4]).value, 2)
+test('a ratio divides the medians, and has the range of the ratios within each trial', () => {
+  const { value, operands, range } = ratioRow('ours', [2, 20, 3], [1, 10, 6])
+
+  equal([value, operands], [0.5, [3, 6]])
+  equal(range, [0.5, 2])
 })
 
 test.run()

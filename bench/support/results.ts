@@ -22,8 +22,8 @@ export function medianRow(
 }
 
 /**
- * Creates a row that compares a measurement with a baseline. The two are divided trial by trial, so that the
- * ratio hardly changes if the host was slow during one of the trials.
+ * Creates a row that compares a measurement with a baseline. Its value is the ratio of their medians, so that
+ * a reader can recompute it, and its range spans the ratios within the single trials.
  */
 export function ratioRow(
   name: string,
@@ -31,7 +31,10 @@ export function ratioRow(
   baseline: readonly number[],
   better: Row['better'] = 'lower',
 ): Row {
-  return medianRow(name, divideTrials(trials, baseline), '×', better)
+  const operands = [median(trials), median(baseline)] as const
+  const ratios = medianRow(name, divideTrials(trials, baseline), '×', better)
+
+  return { ...ratios, value: operands[0] / operands[1], operands }
 }
 
 /** Divides each trial's value by the baseline's value from the same trial. */

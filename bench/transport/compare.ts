@@ -1,7 +1,7 @@
 // Measures our transport and the C program in turn, for several trials. Their speeds are compared within each
 // trial, so it hardly matters if the host is slow for some time.
 
-import { divideTrials, median, pluck, quantile } from '../support/results.ts'
+import { median, pluck, quantile } from '../support/results.ts'
 import type { Peers } from './peers.ts'
 
 /**
@@ -34,10 +34,11 @@ export interface Result<Value> {
   /** Median of all trials. */
   readonly value: Value
 
-  /**
-   * Median ratio to the C peers, or `undefined` if they did not run. Round trips are compared by their p50.
-   */
-  readonly ratioToC: number | undefined
+  /** The number by which the kinds are compared, for each trial. For round trips, it is their p50. */
+  readonly trials: readonly number[]
+
+  /** The same numbers for the C peers. Empty if they did not run. */
+  readonly trialsOfC: readonly number[]
 }
 
 export interface RoundTrips {
@@ -60,7 +61,8 @@ export async function compareThroughput(
   return [...ratesByKind].map(([kind, rates]) => ({
     kind,
     value: median(rates),
-    ratioToC: medianRatio(rates, baseline),
+    trials: rates,
+    trialsOfC: baseline,
   }))
 }
 
@@ -78,7 +80,8 @@ export async function compareRoundTrips(
   return [...roundTripsByKind].map(([kind, roundTrips]) => ({
     kind,
     value: { p50Us: median(pluck(roundTrips, 'p50Us')), p99Us: median(pluck(roundTrips, 'p99Us')) },
-    ratioToC: medianRatio(pluck(roundTrips, 'p50Us'), pluck(baseline, 'p50Us')),
+    trials: pluck(roundTrips, 'p50Us'),
+    trialsOfC: pluck(baseline, 'p50Us'),
   }))
 }
 
@@ -100,9 +103,4 @@ async function runTrials<T>(
   }
 
   return resultsByKind
-}
-
-function medianRatio(values: readonly number[], baseline: readonly number[]): number | undefined {
-  if (baseline.length === 0) return undefined
-  return median(divideTrials(values, baseline))
 }

@@ -18,6 +18,9 @@ export interface Row {
   /** The individual measurements behind a median, in the order in which they were taken. */
   readonly trials?: readonly number[]
 
+  /** The dividend and the divisor, if `value` is a ratio. */
+  readonly operands?: readonly [number, number]
+
   /** For example `'MB/s'`, `'ms'` or `'×'`. */
   readonly unit: string
 
@@ -71,7 +74,10 @@ export interface Bench {
   /** Names from which `--only` can choose. */
   readonly parts?: readonly string[]
 
-  /** Titles of the rows that docs/guides/performance.md lists, by the rows' names. */
+  /**
+   * Titles of the rows that docs/guides/performance.md lists, by the rows' names. The title of a ratio names
+   * its two operands, and their unit.
+   */
   readonly published: Readonly<Record<string, string>>
 
   run(context: BenchContext): Promise<BenchResult>

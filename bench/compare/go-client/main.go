@@ -24,6 +24,9 @@ import (
 // gcPercent makes garbage collections rare, which leaves more CPU time for the servers.
 const gcPercent = 800
 
+// timerResolution is how much too late a timer may fire. See timerResolutionMs in support/callers.ts.
+const timerResolution = time.Millisecond
+
 // A load is a number of concurrent callers, each of which makes one call at a time.
 type load struct {
 	callers    int
@@ -104,10 +107,14 @@ func (l load) measure(call func(caller int)) callStats {
 			if index > 0 && isOver {
 				return
 			}
-			time.Sleep(time.Until(due))
+			time.Sleep(time.Until(due) - timerResolution)
 
+			callStart := time.Now()
+			if due.Before(callStart) {
+				callStart = due
+			}
 			call(caller)
-			latency := time.Since(due)
+			latency := time.Since(callStart)
 
 			mutex.Lock()
 			latencies = append(latencies, latency)
