@@ -92,7 +92,7 @@ export function plotLatencies(points: readonly LatencyPoint[]): Promise<string> 
       font,
       title: { fontSize },
       axis: { labelFontSize: fontSize, titleFontSize: fontSize, titleFontWeight: 'normal' },
-      legend: { labelFontSize: fontSize, orient: 'bottom', title: null, labelLimit: 0 },
+      legend: { labelFontSize: fontSize, orient: 'bottom', columnPadding: 30, title: null, labelLimit: 0 },
     },
     data: { values: points },
     hconcat: [buildPanel('median', 'p50Ms'), buildPanel('99th percentile', 'p99Ms')],

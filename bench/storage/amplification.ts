@@ -11,7 +11,11 @@ import { machine } from '../compare/bank-machine.ts'
 import { repeatConcurrently } from '../support/callers.ts'
 import { row } from '../support/results.ts'
 
-const inFlight = 64
+/**
+ * The load must be light. A snapshot writes one chunk between two batches of the log, so with large batches
+ * the replica would write fewer snapshots than its rule asks for, and the result would look too good.
+ */
+const bytesInFlight = 10_000
 
 /** The first passes fill the state, and then the part of the log that is retained for joiners. */
 const warmUpPasses = 3
@@ -49,6 +53,7 @@ export async function measureAmplification(
 
   const keyCount = (stateMb * 1e6) / valueBytes
   const value = 'x'.repeat(valueBytes)
+  const inFlight = Math.ceil(bytesInFlight / valueBytes)
   const overwrite = (passes: number) =>
     repeatConcurrently(passes * keyCount, inFlight, (index) =>
       replica.submit.put({ key: `key${index % keyCount}`, value }),
