@@ -8,6 +8,7 @@
 // Usage: crowd.ts NODE_URL...
 
 import { connect, type Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { repeatConcurrently } from '../support/callers.ts'
 import { assertOk, HttpClient } from '../support/clients/http.ts'
 import { eventuallyTrue } from '../support/eventually.ts'
@@ -147,12 +148,19 @@ function startRenewals(renewers: readonly (() => void)[]): NodeJS.Timeout {
   }, renewalTickMs)
 }
 
-function join(pages = 0): void {
+async function join(pages = 0): Promise<void> {
   for (let index = 0; index < pages; index++) {
     openPage(pickNode(index), tabs[index % tabs.length] as Tab)
   }
 
-  const renewers = sessions.map((session, index) => connectClient(pickNode(index), session))
+  // A new socket sends its request only once our event loop turns. If all clients connected within one turn,
+  // each node would see more than 1,024 silent connections, and close some of them (docs/server/limits.md).
+  const renewers: (() => void)[] = []
+  for (const [index, session] of sessions.entries()) {
+    renewers.push(connectClient(pickNode(index), session))
+    await nextTurn()
+  }
+
   renewalTimer = startRenewals(renewers)
 }
 
