@@ -3,16 +3,13 @@
 
 import { rmSync } from 'node:fs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
-import type { Bench, Efforts } from '../scripts/bench/bench.ts'
+import type { Bench } from '../scripts/bench/bench.ts'
 import { Stores } from './store/stores.ts'
 import { BenchmarkCluster } from './support/bench-cluster.ts'
 import { row } from './support/results.ts'
 
-const efforts: Efforts<{ readonly keys: number }> = {
-  thorough: { keys: 1_000_000 },
-  quick: { keys: 1_000_000 },
-  smoke: { keys: 2_000 },
-}
+/** A smoke run uses as many, so that it fails if they no longer fit into the store's quota. */
+const keys = 1_000_000
 
 const keysPerTransaction = 1_000
 const keysPerProgressMessage = 100_000
@@ -35,12 +32,11 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    memory_mb: 'memory of a node with a million keys',
+    memory_mb: 'memory of a node with a million keys of 100 bytes, with its heap limit raised to 6 GiB',
     catch_up_s: 'time until an empty node has received these keys',
   },
 
-  async run({ effort, progress }) {
-    const { keys } = efforts[effort]
+  async run({ progress }) {
     const folder = temporaryFolder('bench-store')
     await using cluster = await BenchmarkCluster.start({ corosync: true, tokenMs: 5_000 })
     const stores = new Stores(cluster, folder)
@@ -55,7 +51,7 @@ export const bench: Bench = {
     await stores.kill(blankId)
     rmSync(stores.dataDir(blankId), { recursive: true })
 
-    const { seconds, writes, slowestWriteMs } = await measureCatchUp(stores, keys)
+    const { seconds, writes, slowestWriteMs } = await measureCatchUp(stores)
     const memoryBytes = await Promise.all(
       nodeids.map((nodeid) => stores.node(nodeid).call<number>('memoryBytes')),
     )
@@ -71,7 +67,7 @@ export const bench: Bench = {
 }
 
 /** Starts the blank node, and keeps overwriting keys through another node until it has caught up. */
-async function measureCatchUp(stores: Stores, keys: number): Promise<CatchUp> {
+async function measureCatchUp(stores: Stores): Promise<CatchUp> {
   const startMs = performance.now()
   let hasCaughtUp = false
   let writes = 0

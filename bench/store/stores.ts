@@ -6,6 +6,9 @@ import { LineProgram, sourceCommand } from '../support/line-program.ts'
 
 const nodeSource = new URL('node.ts', import.meta.url)
 
+/** The store's quota follows the heap limit, and with the default of 4 GiB it is too low for a million keys. */
+const largerHeap = 'NODE_OPTIONS=--max-old-space-size=6144'
+
 export class Stores {
   readonly #cluster: BenchmarkCluster
   readonly #folder: string
@@ -21,7 +24,7 @@ export class Stores {
   async start(...nodeids: readonly number[]): Promise<void> {
     const readyLines = nodeids.map((nodeid) => {
       const command = sourceCommand(nodeSource, this.dataDir(nodeid))
-      const node = new LineProgram(this.#cluster.node(nodeid), command)
+      const node = new LineProgram(this.#cluster.node(nodeid), ['env', largerHeap, ...command])
       this.#nodes.set(nodeid, node)
       return node.readLine()
     })
