@@ -77,6 +77,7 @@ export const bench: Bench = {
 
   published: {
     p50_vs_alone: 'latency of a write in µs, with 200 open pages and 2,000 lock clients, and without them',
+    load_percent: 'share of a core that each node spends on these pages and clients',
   },
 
   async run({ effort: effortName, progress }) {

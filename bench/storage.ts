@@ -86,6 +86,8 @@ export const bench: Bench = {
     amplification_1000: 'bytes of log and snapshots for each byte of a 1 KB value',
     amplification_10000: 'the same for a 10 KB value',
     amplification_10000_with_zeros: 'the same, including the zeros that prepare new log files',
+    restart_default_s: 'time to reopen a replica after a million small commands, with the default limits',
+    restart_s: 'the same if each command has its own log entry, and all entries are retained',
   },
 
   async run(context) {

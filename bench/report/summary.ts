@@ -29,18 +29,19 @@ export async function formatSummary(benches: readonly string[]): Promise<string>
     }
   }
 
-  return formatTable(['benchmark', 'measurement', 'result', 'threshold'], body)
+  return formatTable(['benchmark', 'measurement', 'result', 'range of the trials', 'threshold'], body)
 }
 
-/** Returns the cells for the result and for its threshold. */
-function formatResult(row: Row | undefined, threshold: Threshold | undefined): [string, string] {
-  if (row === undefined) return [notMeasured, '']
+/** Returns the cells for the result, its range and its threshold. */
+function formatResult(row: Row | undefined, threshold: Threshold | undefined): [string, string, string] {
+  if (row === undefined) return [notMeasured, '', '']
 
   const result = formatMeasurement(row)
-  if (threshold === undefined) return [result, '']
+  const range = row.range?.map((value) => formatNumber(value)).join(' to ') ?? ''
+  if (threshold === undefined) return [result, range, '']
 
   const verdict = meets(row, threshold) ? 'met' : '**missed**'
-  return [result, `${formatThreshold(row, threshold)}: ${verdict}`]
+  return [result, range, `${formatThreshold(row, threshold)}: ${verdict}`]
 }
 
 function formatMeasurement({ value, unit, operands }: Row): string {
