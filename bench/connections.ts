@@ -76,7 +76,8 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    p50_vs_alone: 'latency of a write in µs, with 200 open pages and 2,000 lock clients, and without them',
+    p50_vs_alone:
+      'latency in µs at 100 writes/s and real-time priority, with 200 open pages and 2,000 lock clients, and without them',
     load_percent: 'share of a core that each node spends on these pages and clients',
   },
 

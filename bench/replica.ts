@@ -88,7 +88,8 @@ export const bench: Bench = {
     transfer_mb_per_s: 'rate at which a joiner without a disk receives a snapshot of 200 MB',
     transfer_p99_over_idle: "a writer's 99th percentile in µs, during that transfer and before it",
     transfer_gap_ms: "the writer's slowest command in a typical transfer",
-    failover_process_ms: "pause of the commits when a replica's process is killed",
+    failover_process_ms:
+      "pause of the commits when a replica's process is killed, but its Corosync keeps running",
   },
 
   async run(context) {

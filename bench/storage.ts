@@ -86,8 +86,9 @@ export const bench: Bench = {
     amplification_1000: 'bytes of log and snapshots for each byte of a 1 KB value',
     amplification_10000: 'the same for a 10 KB value',
     amplification_10000_with_zeros: 'the same, including the zeros that prepare new log files',
-    restart_default_s: 'time to reopen a replica after a million small commands, with the default limits',
+    restart_default_s: 'time to reopen a replica from its snapshot and log, after a million small commands',
     restart_s: 'the same if each command has its own log entry, and all entries are retained',
+    restart_replayed_s: 'the same without a snapshot, so that every entry is applied again',
   },
 
   async run(context) {

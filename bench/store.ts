@@ -32,8 +32,9 @@ export const bench: Bench = {
   needsCluster: true,
 
   published: {
-    memory_mb: 'memory of a node with a million keys of 100 bytes, with its heap limit raised to 6 GiB',
-    catch_up_s: 'time until an empty node has received these keys',
+    memory_mb:
+      'resident memory of the largest node, with a million values of 100 bytes and a heap limit of 6 GiB',
+    catch_up_s: 'time until an empty node has received these values',
   },
 
   async run({ progress }) {

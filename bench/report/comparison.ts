@@ -22,6 +22,7 @@ const readmeResults = [
   'write_1_ms',
   'write_64_per_s',
   'read_64_per_s',
+  'mixed_64_per_s',
   'lock_cycles_per_s',
   'fail_over_s',
   'restart_busy_s',

@@ -67,7 +67,7 @@ export function plotLatencies(points: readonly LatencyPoint[]): Promise<string> 
         type: 'quantitative',
         title: 'offered puts/s',
         scale: { type: 'log', nice: false, padding: 10 },
-        axis: { values: [20, 100, 300, 1000, 3000, 10_000, 30_000], labelOverlap: false },
+        axis: { values: [20, 100, 300, 1000, 3000, 10_000, 30_000], format: '~s', labelOverlap: false },
       },
       y: {
         field,
