@@ -17,7 +17,7 @@ export interface Run extends Job {
   readonly dueAt: number
 }
 
-interface FinishedRun extends Pick<Run, 'name' | 'dueAt'> {
+export interface FinishedRun extends Pick<Run, 'name' | 'dueAt'> {
   readonly outcome: EffectOutcome<number>
 }
 

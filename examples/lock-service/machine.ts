@@ -5,7 +5,7 @@
 import { defineMachine, type ReadonlyTable, Table } from '@quorate/core'
 import { z } from 'zod'
 
-interface Request {
+export interface Request {
   readonly owner: string
 
   /** Higher than the token of every earlier holder, so a resource can reject the writes of those holders. */
