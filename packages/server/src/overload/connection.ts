@@ -10,6 +10,7 @@ import type { Socket } from 'node:net'
 import type { CallMemory, Holder } from './call-memory.ts'
 import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
+import { WriteLimit } from './write-limit.ts'
 
 /**
  * Undocumented fields that Node.js adds to the socket of an HTTP connection, and for which there is no public
@@ -127,6 +128,11 @@ export class Connection implements Holder {
     this.#unreadBytes = bytes
     this.#response = response
     this.#reportMemory()
+  }
+
+  /** Returns a limit on the queued writes of the current response. */
+  createWriteLimit(onRoom: () => void): WriteLimit {
+    return new WriteLimit(this.#socket, onRoom)
   }
 
   /** True if the client has read everything that was sent, and is waiting for a response or for its turn. */

@@ -5,6 +5,7 @@
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
+import type { WriteLimit } from './write-limit.ts'
 
 /**
  * Length of a part, in bytes or characters. Over TLS, the node only sees progress when the client has read a
@@ -51,20 +52,22 @@ export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
   readonly #scheduler: FairScheduler
+  readonly #writeLimit: WriteLimit
 
   #chunk: Chunk = ''
   #chunkBytes = 0
   #chunkOffset = 0
   #hasSourceEnded = false
 
-  /** True while the client has read everything, and the source has nothing new. */
-  #isStarved = false
+  /** True while the response wants a part, but the source has nothing new or the write limit is reached. */
+  #isBlocked = false
 
   constructor(response: Chunk | Readable, connection: Connection, scheduler: FairScheduler) {
     // Disable buffering, so that a part is only produced when the client can receive it.
     super({ highWaterMark: 0 })
     this.#connection = connection
     this.#scheduler = scheduler
+    this.#writeLimit = connection.createWriteLimit(this.#wake)
 
     if (response instanceof Readable) {
       this.#source = response
@@ -96,16 +99,16 @@ export class Parts extends Readable {
     this.#chunkOffset = 0
   }
 
+  readonly #wake = (): void => {
+    this.#reportMemory()
+    if (!this.#isBlocked) return
+
+    this.#isBlocked = false
+    this._read()
+  }
+
   #follow(source: Readable): void {
-    const wake = (): void => {
-      this.#reportMemory()
-      if (!this.#isStarved) return
-
-      this.#isStarved = false
-      this._read()
-    }
-
-    source.on('readable', wake)
+    source.on('readable', this.#wake)
     finished(source, { writable: false }, (error) => {
       if (error) {
         this.destroy(error)
@@ -113,12 +116,17 @@ export class Parts extends Readable {
       }
 
       this.#hasSourceEnded = true
-      wake()
+      this.#wake()
     })
   }
 
   readonly #sendPart = (): void => {
     if (this.destroyed) return
+
+    if (this.#writeLimit.isReached) {
+      this.#isBlocked = true
+      return
+    }
 
     if (this.#chunkOffset === this.#chunk.length) {
       const chunk: Uint8Array | string = this.#source?.read() ?? ''
@@ -130,11 +138,12 @@ export class Parts extends Readable {
     this.#reportMemory()
 
     if (part.length > 0) {
+      this.#writeLimit.recordMessage()
       this.push(part)
     } else if (this.#hasSourceEnded) {
       this.push(null)
     } else {
-      this.#isStarved = true
+      this.#isBlocked = true
     }
   }
 

@@ -146,7 +146,7 @@ export class WebSocketConnection implements Holder {
   checkHealth(): void {
     const nowMs = performance.now()
     const { unreadMs } = this.options
-    const isWritable = !this.#socket.writableNeedDrain
+    const { isWritable } = this.outbox
 
     // A busy connection does not read pongs, which must not count against the client.
     if (isWritable && this.#inbox.length > 0) this.#responsiveAtMs = nowMs
@@ -156,7 +156,7 @@ export class WebSocketConnection implements Holder {
       this.disconnect()
     } else if (nowMs - this.#usedAtMs > unreadMs) {
       this.close()
-    } else if (isWritable) {
+    } else {
       this.outbox.ping()
     }
   }

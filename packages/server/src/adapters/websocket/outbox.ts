@@ -11,6 +11,7 @@ import { messageSeparator } from '@quorate/client/internal'
 import type { WebSocket } from 'ws'
 import type { FairScheduler } from '../../overload/fair-scheduler.ts'
 import type { PacedSocket } from '../../overload/paced-socket.ts'
+import { WriteLimit } from '../../overload/write-limit.ts'
 
 /** A long response, or a stream. */
 export interface PartSource {
@@ -34,11 +35,19 @@ export class Outbox {
   readonly #webSocket: WebSocket
   readonly #socket: PacedSocket
   readonly #scheduler: FairScheduler
+  readonly #writeLimit: WriteLimit
   readonly #onChange: () => void
   readonly #sources = new Set<PartSource>()
 
   #frame = ''
   #isFlushScheduled = false
+  #isPingRequested = false
+
+  /**
+   * Payload of the client's latest ping; `null` once its pong is sent. Earlier pings need no pong of their
+   * own (RFC 6455, section 5.5.3).
+   */
+  #pendingPong: Buffer | null = null
 
   /** Total length of all parts sent so far. */
   #sentLength = 0
@@ -54,11 +63,14 @@ export class Outbox {
     this.#webSocket = webSocket
     this.#socket = socket
     this.#scheduler = scheduler
+    this.#writeLimit = new WriteLimit(socket, () => this.#flushSoon())
     this.#onChange = onChange
 
     socket.on('drain', () => this.#flushSoon())
     webSocket.on('ping', (data) => {
-      if (!socket.writableNeedDrain) webSocket.pong(data)
+      // Copy the payload, which would otherwise retain all the bytes that arrived with it.
+      this.#pendingPong = Buffer.from(data)
+      this.#flushSoon()
     })
     webSocket.on('pong', (data) => {
       const echoedLength = Number(data.toString()) || 0
@@ -70,6 +82,12 @@ export class Outbox {
   /** Total length of the short messages that are waiting to be sent. */
   get length(): number {
     return this.#frame.length
+  }
+
+  /** False while the socket has not been able to send the earlier frames. */
+  get isWritable(): boolean {
+    const socket = this.#socket
+    return !socket.destroyed && !socket.writableNeedDrain && !this.#writeLimit.isReached
   }
 
   send(message: string): void {
@@ -87,9 +105,10 @@ export class Outbox {
     this.#sources.delete(source)
   }
 
+  /** Sends a ping as soon as the socket is writable. */
   ping(): void {
-    this.#pingedLength = this.#sentLength
-    this.#webSocket.ping(`${this.#sentLength}`)
+    this.#isPingRequested = true
+    this.#flushSoon()
   }
 
   #append(message: string): void {
@@ -102,7 +121,7 @@ export class Outbox {
   }
 
   get #isPingDue(): boolean {
-    return this.#sentLength - this.#pingedLength >= lengthPerPing
+    return this.#isPingRequested || this.#sentLength - this.#pingedLength >= lengthPerPing
   }
 
   #flushSoon(): void {
@@ -122,15 +141,18 @@ export class Outbox {
   }
 
   readonly #flush = (): void => {
-    const isWritable = !this.#socket.writableNeedDrain && !this.#socket.destroyed
-    if (isWritable) this.#sendFrame()
+    const { isWritable } = this
+    if (isWritable) {
+      this.#appendParts()
+      this.#writeFrames()
+    }
 
     this.#isFlushScheduled = false
     if (isWritable && this.#canSendParts) this.#flushSoon()
     this.#onChange()
   }
 
-  #sendFrame(): void {
+  #appendParts(): void {
     // Deleting and re-adding a source moves it to the end of the set, where this loop visits it again.
     for (const source of this.#sources) {
       if (!this.#canSendParts || this.#isPingDue) break
@@ -143,9 +165,29 @@ export class Outbox {
       this.#append(part)
       this.#sentLength += part.length
     }
+  }
 
-    if (this.#frame !== '') this.#webSocket.send(this.#frame)
-    this.#frame = ''
-    if (this.#isPingDue) this.ping()
+  /** All frames but the close frame are written here, so that none of them bypasses the write limit. */
+  #writeFrames(): void {
+    const hasOutput = this.#pendingPong !== null || this.#frame !== '' || this.#isPingDue
+    if (!hasOutput) return
+
+    this.#writeLimit.recordMessage()
+
+    if (this.#pendingPong !== null) {
+      this.#webSocket.pong(this.#pendingPong)
+      this.#pendingPong = null
+    }
+
+    if (this.#frame !== '') {
+      this.#webSocket.send(this.#frame)
+      this.#frame = ''
+    }
+
+    if (this.#isPingDue) {
+      this.#webSocket.ping(`${this.#sentLength}`)
+      this.#pingedLength = this.#sentLength
+      this.#isPingRequested = false
+    }
   }
 }

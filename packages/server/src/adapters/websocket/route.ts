@@ -27,7 +27,7 @@ export function addWebSocketRoute(app: Routes, options: WebSocketOptions): void 
   const server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
-    // The outbox responds to pings itself, unless the socket's buffer is full.
+    // The outbox responds to pings itself, so that pongs cannot pile up in the socket's buffer.
     autoPong: false,
     maxPayload: frameLimits.bytesMax,
     maxFragments: 256,
