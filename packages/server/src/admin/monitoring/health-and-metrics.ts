@@ -2,6 +2,7 @@
 //
 // `/healthz` makes a round trip through the group, whereas `/readyz` only consults this node's own status.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { QuorateError } from '@quorate/core'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
@@ -33,10 +34,33 @@ export function addMonitoringRoutes(app: Routes, node: ServiceNode, collectMetri
   app.get('/healthz', { schema: healthSchema, ...allow(null) }, () => checkHealth(node))
   app.get('/readyz', { schema: readinessSchema, ...allow(null) }, () => checkReadiness(node))
 
+  const scrape = shareScrapes(collectMetrics)
   app.get('/metrics', { schema: metricsSchema, ...allow(null) }, async (_, reply) => {
-    reply.type(node.metrics.contentType)
-    return reply.send(await collectMetrics().metrics())
+    const text = await scrape()
+    return reply.type(node.metrics.contentType).send(text)
   })
+}
+
+/**
+ * Returns a function that formats the metrics, and does so only once for all calls from one turn of the event
+ * loop. A call never joins work that has already started, so its values are always current.
+ *
+ * Formatting can take 30 ms. Without sharing, a flood of scrapes on 100 connections would thus delay a new
+ * connection from the same address, such as that of a load balancer, by 3 s.
+ */
+function shareScrapes(collectMetrics: () => Registry): () => Promise<string> {
+  let nextScrape: Promise<string> | null = null
+
+  const scrapeInNextTurn = async (): Promise<string> => {
+    await nextTurn()
+    nextScrape = null
+    return collectMetrics().metrics()
+  }
+
+  return () => {
+    nextScrape ??= scrapeInNextTurn()
+    return nextScrape
+  }
 }
 
 /** @throws {RequestError} with the cause of the outage, if the group does not respond */
