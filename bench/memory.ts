@@ -48,6 +48,7 @@ export const bench: Bench = {
 
   published: {
     rss_mb_per_min: "growth of a replica's resident memory under full load",
+    heap_mb_per_min: 'the same for its heap after a garbage collection',
   },
 
   async run({ effort: effortName, minutes = efforts[effortName].minutes, progress }) {

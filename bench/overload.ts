@@ -19,6 +19,12 @@ export const bench: Bench = {
 
   published: {
     pipelined_longest_ms: 'longest wait of a client while another one floods a route with pipelined requests',
+    unauthenticated_longest_ms: 'the same if the attacker has no token',
+    unread_longest_ms: 'the same if the attacker reads no responses',
+    frames_longest_ms: 'the same during floods of WebSocket frames',
+    flood_longest_ms: 'the same during floods of HTTP/2 frames and of unfinished gRPC calls',
+    grpc_unauthenticated_longest_ms: 'the same during floods of gRPC calls without a token',
+    growth_mb: "growth of the node's peak memory under all attacks",
   },
 
   async run({ effort, progress }) {
