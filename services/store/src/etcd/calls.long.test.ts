@@ -478,13 +478,16 @@ test('an unauthenticated connection is closed, even if its client leaves it half
 })
 
 test('a large command waits for the one before it, but not beyond its deadline', async () => {
-  const { group } = await openNodes({ limits: { deadlineMs: 50 } })
+  // The deadline also applies to the first command, so it must outlast any pause of a busy host.
+  const deadlineMs = 2_000
+  const { group } = await openNodes({ limits: { deadlineMs } })
   await using _ = group
   const store = new KeyValueStore(group.node(1).service)
   const identity = { name: 'root', role: 'operator', prefixes: null, isProven: true } as const
 
-  // Each command that reaches this stub takes twice the deadline, and then fails with the marker `submitted`.
-  const submit = { transact: () => sleep(100).then(() => Promise.reject({ code: 'submitted' })) } as never
+  // Each command that reaches this stub outlasts the deadline, and then fails with the marker `submitted`.
+  const failLate = () => sleep(deadlineMs + 100).then(() => Promise.reject({ code: 'submitted' }))
+  const submit = { transact: failLate } as never
   const deleteRanges = (ranges: readonly { from: string }[]) => {
     const success = ranges.map((range) => ({ type: 'delete', range }) as const)
     return store
@@ -499,7 +502,7 @@ test('a large command waits for the one before it, but not beyond its deadline',
   )
 
   // The second and third commands time out behind the first. The small one is submitted without waiting.
-  equal(codes.slice(1), ['Overloaded', 'Overloaded', 'submitted'])
+  equal(codes, ['submitted', 'Overloaded', 'Overloaded', 'submitted'])
 })
 
 test('streams fail when their node loses the majority or shuts down', async () => {
