@@ -15,6 +15,12 @@ import { waitUntil } from '../support/wait-until.ts'
 const node = [process.execPath, ...process.execArgv]
 const dev = [...node, 'test/support/programs/edited-service.ts', '--dev']
 
+/**
+ * A node rightly logs this if it waits more than a second for its first majority, as it can while another
+ * program uses the disk. It says nothing about an edit, and an outage that lasts still fails the start.
+ */
+const slowStartWarning = /^WARN: Node \d: Nothing can be committed here/
+
 async function start([binary = '', ...args]: readonly string[], edit = 'none') {
   const child = spawn(binary, [...args, '--port', '0'], { env: { ...process.env, EDIT: edit } })
   const exit = once(child, 'close')
@@ -26,6 +32,7 @@ async function start([binary = '', ...args]: readonly string[], edit = 'none') {
   const [, url, page, token] = /Node 1 listens on (\S+).*Open (\S+)#token=(\S+)/s.exec(output) ?? []
   ok(token, output)
 
+  const warnings = output.match(/(WARN|ERROR).*/g) ?? []
   const post = (headers = {}) => fetch(`${url}/commands/add`, { method: 'POST', headers })
 
   return {
@@ -34,7 +41,7 @@ async function start([binary = '', ...args]: readonly string[], edit = 'none') {
     token,
     client: connect(url as string),
     post,
-    warnings: output.match(/(WARN|ERROR).*/g) ?? [],
+    warnings: warnings.filter((warning) => !slowStartWarning.test(warning)),
     add: async () => ((await (await post()).json()) as { result: number }).result,
     act: async (path: string) =>
       is((await fetch(`${page}playground/nodes/${path}?token=${token}`, { method: 'POST' })).status, 200),
