@@ -11,7 +11,9 @@ const targetPatterns: Efforts<RegExp> = {
   thorough: /./,
   quick:
     /^POST \/queries\/(admin\/status|locks\/(list|get)|store\/list)$|unknown path|^gRPC KV\/(Range|Txn)|HTTP\/2/,
-  smoke: /^GET \/queries\/admin\/status$|^gRPC Maintenance\/Status$|^HTTP\/2 pings$|^gateway KV\/Put with/,
+  // Together, these targets must be open to every kind of attack that has a goal.
+  smoke:
+    /^GET \/queries\/admin\/status$|^WebSocket (\/queries\/locks\/get|pings)$|^gRPC Maintenance\/Status$|^HTTP\/2 pings$|^gateway KV\/Put with/,
 }
 
 export const bench: Bench = {
