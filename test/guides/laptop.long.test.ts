@@ -17,7 +17,7 @@ const dev = [...node, 'test/support/programs/edited-service.ts', '--dev']
 
 /**
  * A node rightly logs this if it waits more than a second for its first majority, as it can while another
- * program uses the disk. It says nothing about an edit, and an outage that lasts still fails the start.
+ * process uses the disk. It says nothing about an edit, and an outage that lasts still fails the start.
  */
 const slowStartWarning = /^WARN: Node \d: Nothing can be committed here/
 

@@ -478,14 +478,14 @@ test('an unauthenticated connection is closed, even if its client leaves it half
 })
 
 test('a large command waits for the one before it, but not beyond its deadline', async () => {
-  // The deadline also applies to the first command, so it must outlast any pause of a busy host.
+  // The deadline also applies to the first command, so it leaves room for a pause on a busy host.
   const deadlineMs = 2_000
   const { group } = await openNodes({ limits: { deadlineMs } })
   await using _ = group
   const store = new KeyValueStore(group.node(1).service)
   const identity = { name: 'root', role: 'operator', prefixes: null, isProven: true } as const
 
-  // Each command that reaches this stub outlasts the deadline, and then fails with the marker `submitted`.
+  // Each command that reaches this stub waits past the deadline, and then fails with the marker `submitted`.
   const failLate = () => sleep(deadlineMs + 100).then(() => Promise.reject({ code: 'submitted' }))
   const submit = { transact: failLate } as never
   const deleteRanges = (ranges: readonly { from: string }[]) => {
