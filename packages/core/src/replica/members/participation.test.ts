@@ -191,6 +191,22 @@ test('reads wait while the replica catches up', () => {
   assert.equal(published, ['catching-up', 'view', 'no-quorum', '(reads fail)'])
 })
 
+for (const interruption of [
+  { notice: 'obstacle', obstacle },
+  { notice: 'slow-disk', entries: 1, bytes: 1 },
+] as const) {
+  test(`after '${interruption.notice}', the replica no longer reports that it is catching up, and reads fail`, () => {
+    const { participation, expireGracePeriod } = setUp()
+
+    participation.handleNotice(catchingUp)
+    participation.handleNotice(interruption)
+    expireGracePeriod()
+
+    assert.is(participation.catchingUp, null)
+    assert.ok(participation.isQuorumLost)
+  })
+}
+
 test('a replica that has caught up loses its quorum if the group still commits nothing', () => {
   const { participation, published, expireGracePeriod } = setUp()
 

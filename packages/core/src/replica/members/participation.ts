@@ -138,7 +138,13 @@ export class Participation {
         break
       case 'obstacle':
         this.obstacle = notice.obstacle
+        this.catchingUp = null
         publish('no-quorum', { obstacle: notice.obstacle })
+        break
+      case 'slow-disk':
+        // The engine fetches nothing until its writes have completed (R9.6).
+        this.catchingUp = null
+        publish('warning', notice)
         break
       case 'catching-up':
         this.#recordCatchUp(notice.from, notice.to)
