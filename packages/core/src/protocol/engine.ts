@@ -148,7 +148,7 @@ function onApplied(state: State, applied: AppliedInput): void {
 }
 
 function onForce(state: State, { force }: InputOf<'force'>): void {
-  state.force = force
+  state.order = { stage: 'pending', force }
   startRound(state)
 }
 

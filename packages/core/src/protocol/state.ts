@@ -22,13 +22,13 @@ import type {
   VersionRange,
 } from '../wire/messages.ts'
 import type { InstalledState, ProbeState } from './epoch-state.ts'
-import type { Force } from './input.ts'
 import { Log, type LogStart } from './log.ts'
 import type { Conflict, Obstacle, Output } from './output.ts'
 import { Random } from './random.ts'
 import type {
   ChangeState,
   NodeGeneration,
+  OrderState,
   PromiseState,
   RoundState,
   ViewState,
@@ -241,8 +241,8 @@ export class State {
   /** True if this replica will start a round at the next flush, provided that it ranks first (R5.3). */
   roundWanted = false
 
-  /** The operator's pending request to force a round (R5.30). */
-  force: Force | null = null
+  /** The operator's order to force a round, until it takes effect or fails (R5.54). */
+  order: OrderState | null = null
 
   /** A request to change the voters. It is kept until this replica's epoch has different voters (R5.39). */
   change: ChangeState | null = null

@@ -161,7 +161,7 @@ export class ReplicaAdmin {
    *
    * Call it once, on one replica. When the call takes effect, `replica.status.generation` changes and a
    * `quorum` event follows. Otherwise, a `no-quorum` event says what is still missing. If the membership
-   * changes before either event, call `force` again.
+   * changes before either event and the group stays blocked, call `force` again.
    *
    * **Confirmed commands are lost** if the chosen log does not contain them. First make sure that the nodes
    * in `missing` cannot continue on their own, because a node that returns with the old log archives it,

@@ -73,7 +73,7 @@ export function chooseNextVoters({ set, all }: Attendance, change: VoterChange |
 
   if (change === null || !canStartFrom(set, change)) return set
 
-  const upToDate = candidates.map(({ nodeid }) => nodeid)
+  const upToDate = candidates.filter(({ promise }) => promise.role !== 'learner').map(({ nodeid }) => nodeid)
   const areNewVotersReady = laggards(change, upToDate).length === 0
   return areNewVotersReady ? { ...set, next: change.to } : set
 }

@@ -92,6 +92,7 @@ function createPromise(
   )
   const promise = {
     role,
+    group: null,
     blank: log === null,
     storeId: log === null ? 1 : storeIdFor(nodeid),
     epoch: { ballot: log === null ? noBallot : epoch, participants },

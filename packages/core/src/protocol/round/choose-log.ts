@@ -16,6 +16,7 @@ import { electorates, majorityOf, type VoterSet } from '../../model/group.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import { votersIn } from '../counting.ts'
+import { isForced } from './generations.ts'
 import { mayNeverHaveStarted } from './strangers.ts'
 
 /** A PROMISE, and the node that it came from. */
@@ -72,11 +73,17 @@ export function chooseLog(
   return followLogs(logs, start, (ackers) => mayBeQuorum(set, voters, epoch, ackers))
 }
 
-/** Returns the voters and standbys that adopted the highest epoch. Their logs are the candidates (R6.1). */
+/**
+ * Returns the voters and standbys that adopted the highest epoch. Their logs are the candidates (R6.1).
+ *
+ * An operator can force a log that only a learner has. Until a voter or standby has fetched that log, the
+ * learners stand in for them, or any round that interrupts the transfer would block the group again (R5.55).
+ */
 export function findCandidates<T extends Pick<NodePromise, 'promise'>>(members: readonly T[]): T[] {
-  const eligible = members.filter(
-    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveStarted(promise),
-  )
+  const withLog = members.filter(({ promise }) => !promise.blank && !mayNeverHaveStarted(promise))
+  const votersAndStandbys = withLog.filter(({ promise }) => promise.role !== 'learner')
+  const withForcedLog = withLog.filter(({ promise }) => promise.group !== null && isForced(promise.group))
+  const eligible = votersAndStandbys.length > 0 ? votersAndStandbys : withForcedLog
 
   const epoch = highestEpoch(eligible)
   if (epoch === undefined) return []

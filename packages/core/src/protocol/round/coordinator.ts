@@ -14,11 +14,11 @@ import { holdsForQuorum, listVotingDonors } from '../counting.ts'
 import { reportObstacle, send } from '../output.ts'
 import type { State } from '../state.ts'
 import { decideRound } from './decide.ts'
-import { hasOrderLapsed } from './force.ts'
 import { observeRound } from './obstacles.ts'
+import { findPendingOrder, isRoundOutdated, updateOrder } from './order.ts'
 import { standDownIfLeftOut } from './refuse.ts'
 import { memberKey, type PrepareResponse, type PromiseState, type RoundState } from './round-state.ts'
-import { choosesLog, isSplit } from './siblings.ts'
+import { choosesLog } from './siblings.ts'
 import { chargeWait } from './slow-members.ts'
 import { isExcludedFromRound } from './strangers.ts'
 import { raiseCollectionTimeout, resetTakeover } from './takeover.ts'
@@ -30,22 +30,23 @@ const postponedRoundCollections = 10
 
 /** Starts a round with this replica as coordinator. It is forced if an operator asked for that (R5.30). */
 export function startRound(state: State): void {
-  const { view, force, self } = state
+  const { view, self } = state
+  const force = findPendingOrder(state)
+
   state.roundWanted = false
   state.delayedRoundMs = null
   if (view === null) return
 
   // A member that knows it is being left out of this view's rounds would only disturb the others (R5.6), so
   // it starts a round only if an operator forces one.
-  if (state.uncounted !== null && force === null) return
+  if (state.uncounted !== null && state.order === null) return
 
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1
   const ballot = { number: state.highestBallotNumber, nodeid: self.nodeid, incarnation: self.incarnation }
 
-  // When the operator chooses between histories that were forced separately (siblings.ts), wait as long as
-  // possible, so that even slow members take part (R5.53).
-  const isChoice = choosesLog(force)
-  if (isChoice && isSplit(state)) raiseCollectionTimeout(state, state.timeouts.collectionMsMax)
+  // A forced round gives up the data of every member that it leaves out, so it waits as long as possible for
+  // the slow ones (R5.30).
+  if (force !== null) raiseCollectionTimeout(state, state.timeouts.collectionMsMax)
 
   state.round = {
     ballot,
@@ -65,7 +66,7 @@ export function startRound(state: State): void {
     collectionTimeoutMs: state.collectionMs,
     group: state.group,
     voters: state.voters,
-    isChoice,
+    isChoice: choosesLog(force),
   })
 }
 
@@ -94,7 +95,12 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
     if (!isCoordinator) observeRound(state, state.promise)
   }
 
-  if (isCoordinator) collectPromise(state, round, response)
+  updateOrder(state, from, { group: promise.group, promised: promise.ballot })
+  if (isRoundOutdated(state)) {
+    startRound(state)
+  } else if (isCoordinator) {
+    collectPromise(state, round, response)
+  }
 }
 
 function recordPromise(state: State, promised: PromiseState, response: PrepareResponse): void {
@@ -110,10 +116,7 @@ function recordPromise(state: State, promised: PromiseState, response: PrepareRe
 function collectPromise(state: State, round: RoundState, response: PrepareResponse): void {
   round.promises.set(memberKey(response.from), response)
 
-  if (hasOrderLapsed(state, round)) {
-    // The operator's request is no longer pending, so an ordinary round replaces the forced one.
-    startRound(state)
-  } else if (round.install === null) {
+  if (round.install === null) {
     decideRound(state)
   } else {
     repeatRoundFor(state, round, response.from)
@@ -125,6 +128,12 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   const { promised, ballot, reason } = refusal
   if (reason !== 'stranger') {
     state.highestBallotNumber = Math.max(state.highestBallotNumber, promised.number)
+  }
+
+  updateOrder(state, from, refusal)
+  if (isRoundOutdated(state)) {
+    startRound(state)
+    return
   }
 
   const { round } = state

@@ -20,9 +20,10 @@ import type { State } from '../state.ts'
 import { buildAttendance, filterVoters, findRoundVoters } from './attendance.ts'
 import { chooseFirstVoters, chooseNextVoters, finalVoters } from './change.ts'
 import { type Choice, chooseLog, findCandidates } from './choose-log.ts'
-import { awaitsNeededNode, chooseForcedBase, hasOrderLapsed } from './force.ts'
+import { awaitsOwnNode, chooseForcedBase } from './force.ts'
 import { areSiblings } from './generations.ts'
 import { explainFailedChoice, explainMissing } from './obstacles.ts'
+import { isRoundOutdated } from './order.ts'
 import { evaluateView } from './primary.ts'
 import { memberKey, type PrepareResponse, type RoundState, type ViewState } from './round-state.ts'
 import { installEpoch, type RoundContext } from './send-install.ts'
@@ -39,7 +40,7 @@ const emptyLog: Choice = { choice: 'base', base: beginning }
 export function decideRound(state: State): void {
   const { round, view } = state
   if (round === null || view === null) return
-  if (round.install !== null || hasOrderLapsed(state, round)) return
+  if (round.install !== null || isRoundOutdated(state)) return
   if (isWaitingForResponses(state, round, view)) return
 
   const tally = tallyResponses(state, round, view)
@@ -48,8 +49,9 @@ export function decideRound(state: State): void {
   const { responses, group } = tally
   if (responses.length === 0) return
 
-  // From here on, the round either carries out the operator's `force` request or rejects it (R5.30).
-  state.force = null
+  // From here on, the round either rejects a pending order or sends its INSTALL, which puts the order in
+  // doubt. An order that is still in doubt from an earlier round is given up (R5.54).
+  state.order = null
   if (tally.groupConflict !== null) return
 
   const split = explainSplit(state)
@@ -73,12 +75,12 @@ export function decideRound(state: State): void {
 
 /** A round normally waits until all members have responded or the collection timeout expires (R5.11). */
 function isWaitingForResponses(state: State, round: RoundState, view: ViewState): boolean {
-  const mayWait = !round.expired || awaitsSiblings(state, round) || awaitsNeededNode(state, round, view)
+  const mayWait = !round.expired || awaitsSiblings(state, round) || awaitsOwnNode(state, round)
   return mayWait && view.members.some((member) => isAwaited(state, round, member))
 }
 
 /** Whether a member's PROMISE is still missing, and worth waiting for. */
-function isAwaited(state: State, { promises, refusals, force }: RoundState, member: Member): boolean {
+function isAwaited(state: State, { promises, refusals }: RoundState, member: Member): boolean {
   const key = memberKey(member)
   if (promises.has(key)) return false
 
@@ -86,7 +88,7 @@ function isAwaited(state: State, { promises, refusals, force }: RoundState, memb
   if (key === memberKey(state.self) && awaitsVote(state)) return true
 
   if (refusals.get(key)?.stranger) return false
-  if (force !== null) return !force.missing.includes(member.nodeid)
+  if (state.order !== null) return !state.order.force.missing.includes(member.nodeid)
 
   // A member that has been late too often is no longer waited for (R5.47).
   return hasWaitBudget(state, key) || isAwaitedForChange(state, member)

@@ -144,7 +144,7 @@ for (const [coordinator, slowId] of [
     ensemble.pass(9000)
 
     assert.ok(ensemble.takeTranscript().includes(`${coordinator}! no-quorum: ${slowId}`))
-    assert.is(ensemble.actor(coordinator).state.force, null)
+    assert.is(ensemble.actor(coordinator).state.order, null)
   })
 }
 
@@ -152,7 +152,7 @@ test('a late PROMISE does not revive a rejected force request', () => {
   const ensemble = withSlowVoter(2)
 
   ensemble.force(1, { missing: [3, 4, 5] })
-  for (let ms = 0; ms < 9000 && ensemble.actor(1).state.force !== null; ms += 10) ensemble.pass(10)
+  for (let ms = 0; ms < 9000 && ensemble.actor(1).state.order !== null; ms += 10) ensemble.pass(10)
   assert.ok(ensemble.takeTranscript().includes('1! no-quorum: 2'))
 
   ensemble.actor(2).slow = false
@@ -334,7 +334,7 @@ test('a force request that does not choose between two groups is rejected perman
   ensemble.force(1, {})
   ensemble.deliver()
 
-  assert.is(ensemble.actor(1).state.force, null)
+  assert.is(ensemble.actor(1).state.order, null)
 })
 
 test('if there are two groups, a forced round uses the chosen log, whatever their generations', () => {

@@ -4,56 +4,29 @@
 //
 // This instruction, called the order, either names the node whose log to continue, or lists the missing
 // voters and leaves the choice of the log to the protocol. In both cases, the round starts a new generation
-// of the group (generations.ts). See R5.30 in docs/protocol/recovery.md.
+// of the group (generations.ts). The member keeps the order until then (order.ts). See R5.30 in
+// docs/protocol/recovery.md.
 
 import { compareBallots } from '../../model/ballot.ts'
 import type { Position } from '../../model/entry.ts'
-import { allVoters, unite } from '../../model/group.ts'
-import type { Member } from '../../model/identity.ts'
+import { unite } from '../../model/group.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
 import type { Obstacle } from '../output.ts'
 import type { State } from '../state.ts'
 import { type Attendance, listAbsentVoters, listForgottenVoters } from './attendance.ts'
 import { chooseLog, endOf, findCandidates, lastIndex, type NodePromise } from './choose-log.ts'
-import { isOpenRound, type RoundState, type ViewState } from './round-state.ts'
-
-/** Whether a forced round must wait beyond its collection timeout, because a node that it needs is late. */
-export function awaitsNeededNode(state: State, round: RoundState, { members }: ViewState): boolean {
-  const { force, promises, refusals } = round
-  if (force === null) return false
-
-  const needed = force.logOf === null ? listNeededNodes(state, round, members) : [force.logOf]
-  const responded = [...promises.values(), ...refusals.values()].map(({ from }) => from.nodeid)
-  const isLate = ({ nodeid }: Member): boolean =>
-    needed.includes(nodeid) && !force.missing.includes(nodeid) && !responded.includes(nodeid)
-
-  // Each takeover doubles the timeout. Once it reaches its limit, the round waits only for this node, so that
-  // a hung peer delays the order by only a few seconds.
-  const canTimeoutGrow = state.collectionMs < state.timeouts.collectionMsMax
-  return canTimeoutGrow ? members.some(isLate) : isLate(state.self)
-}
+import type { RoundState } from './round-state.ts'
 
 /**
- * Returns the nodes to wait for if the order does not name a log. These are normally the voters. But as long
- * as no PROMISE has shown a log, the round waits for everybody, because it would otherwise start an empty
- * group even though a late standby or learner may have the data.
+ * Whether a forced round must wait beyond its collection timeout, because the node that received the order
+ * has not responded yet. The order would otherwise fail, or give up the data on the operator's own node.
  */
-function listNeededNodes(
-  state: State,
-  { promises }: RoundState,
-  members: readonly Member[],
-): readonly number[] {
-  const hasLog = [...promises.values()].some(({ promise }) => !promise.blank)
-  return hasLog ? allVoters(state.voters) : members.map(({ nodeid }) => nodeid)
-}
+export function awaitsOwnNode({ self }: State, { force, promises, refusals }: RoundState): boolean {
+  if (force === null || force.missing.includes(self.nodeid)) return false
 
-/**
- * Whether a forced round is still open although its order is no longer pending. The operator may already have
- * been told that the order failed, so a late PROMISE must not carry it out after all.
- */
-export function hasOrderLapsed(state: State, round: RoundState): boolean {
-  return isOpenRound(round) && round.force !== null && state.force === null
+  const responses = [...promises.values(), ...refusals.values()]
+  return !responses.some(({ from }) => from.nodeid === self.nodeid)
 }
 
 /** Returns the end of the log that a forced round continues, or the reason why the order fails. */
@@ -65,6 +38,11 @@ export function chooseForcedBase(attendance: Attendance, force: Force): Position
   const absent = unite(listAbsentVoters(voterSet, voterPromises), listForgottenVoters(all))
   const unaccounted = absent.filter((nodeid) => !force.missing.includes(nodeid))
   if (unaccounted.length > 0) return { reason: 'no-quorum', missing: unaccounted }
+
+  // As in any bootstrap, the group must not start empty while a silent member may have its data (R5.23).
+  const hasLog = all.some(({ promise }) => !promise.blank)
+  const silentNodes = attendance.silent.filter((nodeid) => !force.missing.includes(nodeid))
+  if (!hasLog && silentNodes.length > 0) return { reason: 'bootstrap', missing: silentNodes }
 
   return chooseBestLog(attendance)
 }

@@ -23,6 +23,7 @@ import type { State } from '../state.ts'
 import { resetEstimate } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './archive.ts'
 import { areSiblings } from './generations.ts'
+import { dropSupersededOrder } from './order.ts'
 import { refuse, standDownAsIncompatible } from './refuse.ts'
 import { isInView, memberKey, type PromiseState } from './round-state.ts'
 import { reserveIfLate } from './slow-members.ts'
@@ -92,10 +93,9 @@ function acceptOrRefuse(state: State, install: Install): void {
 /** Adopts the epoch if the log contains the base, and starts catching up otherwise (R5.15, R5.16). */
 function accept(state: State, install: Install): void {
   state.installed = createInstalledState(install)
+  dropSupersededOrder(state, install)
 
-  // The round succeeded, so any request to force one is dropped (R5.30), and its coordinator regains its rank
-  // (R5.4).
-  state.force = null
+  // The round succeeded, so its coordinator regains its rank (R5.4).
   state.obstacle = null
   state.uncounted = null
   if (state.lastCoordinator !== null) state.failedCoordinators.delete(state.lastCoordinator)

@@ -136,13 +136,53 @@ test('a force request on an empty voter waits for a slow standby that has the on
   assert.is(ensemble.words(1), 'confirmed')
 })
 
-test('a hung learner does not delay a force request if a voter has a log', () => {
+/** The only voter is empty and has been blocked for a while. The standby 2 has the log, but its disk hangs. */
+function withHungStandby(protocol?: Protocol): Ensemble {
+  const ensemble = Ensemble.running({ voters: [1], standbys: [2], protocol }, 1, 2)
+  commit(ensemble, 1, 'confirmed')
+  ensemble.restartBlank(1)
+  formView(ensemble, [1, 2])
+  ensemble.pass(30_000)
+
+  ensemble.actor(2).slow = true
+  return ensemble
+}
+
+testRule(
+  test,
+  'a force request does not start an empty group while a member is silent',
+  'forced-beside-silent-log',
+  (protocol) => {
+    const ensemble = withHungStandby(protocol)
+
+    ensemble.force(1, {})
+    ensemble.pass(1000)
+    assert.equal(ensemble.actor(1).state.obstacle, { reason: 'bootstrap', missing: [2] })
+
+    ensemble.actor(2).slow = false
+    ensemble.sync(2)
+    ensemble.force(1, {})
+    ensemble.pass(1000)
+    assert.is(ensemble.words(1), 'confirmed')
+  },
+)
+
+test('a force request starts an empty group if it names the silent member as missing', () => {
+  const ensemble = withHungStandby()
+
+  ensemble.force(1, { missing: [2] })
+  commit(ensemble, 1, 'new')
+
+  assert.is(ensemble.words(1), 'new')
+})
+
+test('a hung learner delays a force request by less than a second', () => {
   const { ensemble } = withUnmountedMajority()
   ensemble.start(4).hung = true
   ensemble.view([1, 2, 3, 4])
 
   ensemble.force(1, {})
-  ensemble.pass(200)
+  ensemble.pass(999)
 
   assertAllHave(ensemble, 'old')
 })

@@ -27,7 +27,7 @@ export function observeRound(state: State, promise: PromiseState): void {
 
   // An operator who has asked this replica to force a round is waiting for the result, and would mistake
   // this round's obstacle for it (R5.30).
-  if (state.force !== null) return
+  if (state.order !== null) return
 
   // The replica already has a better explanation if it is left out of rounds (R5.6), or if the view is split
   // between histories that were forced separately (siblings.ts).

@@ -55,6 +55,7 @@ function createPromises(
   const ballot = blank ? noBallot : { older, newest }[presence]
   const promise = {
     role: 'voter',
+    group: null,
     blank,
     storeId: presence === 'blank' ? 1 : storeIdFor(nodeid),
     epoch: { ballot, participants: blank ? [] : participants },

@@ -8,7 +8,7 @@
 import type { Ballot } from '../../model/ballot.ts'
 import type { Position } from '../../model/entry.ts'
 import type { GroupId, VoterSet } from '../../model/group.ts'
-import { type Member, type Process, type RingId, sameMember } from '../../model/identity.ts'
+import { type Incarnation, type Member, type Process, type RingId, sameMember } from '../../model/identity.ts'
 import type { Fetch, Install, PromiseMessage, QuorumNotification } from '../../wire/messages.ts'
 import type { Force, VoterChange } from '../input.ts'
 
@@ -147,6 +147,20 @@ export interface WaitBudget {
   /** Whether the member's last PROMISE arrived promptly. */
   wasPrompt: boolean
 }
+
+/** An operator's order to force a round, at the member that received it (order.ts). */
+export type OrderState =
+  /** The next round that this replica starts is forced. */
+  | { readonly stage: 'pending'; readonly force: Force }
+  /** The forced INSTALL was sent, but no member is known to have entered its generation. */
+  | {
+      readonly stage: 'in-doubt'
+      readonly force: Force
+      readonly install: Install
+
+      /** The donors of that INSTALL that may have adopted its epoch, or still could. */
+      readonly donors: Set<Incarnation>
+    }
 
 /** An operator's pending request to change the voters (R5.39). */
 export interface ChangeState extends VoterChange {

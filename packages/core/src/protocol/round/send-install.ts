@@ -14,6 +14,7 @@ import { roleIn } from './attendance.ts'
 import { showsEntry } from './choose-log.ts'
 import { chooseTime } from './choose-time.ts'
 import { firstGeneration, forcedGeneration } from './generations.ts'
+import { recordForcedInstall } from './order.ts'
 import {
   type EpochPlan,
   memberKey,
@@ -98,6 +99,7 @@ function sendInstall(
   round.install = install
   state.lastInstallMs = state.nowMs
   if (state.change !== null && voters.next !== undefined) state.change.isInstalled = true
+  if (round.force !== null) recordForcedInstall(state, round.force, install)
 
   send(state, install)
 }

@@ -19,6 +19,7 @@ import {
   type RoundResponses,
   type ViewState,
 } from './round-state.ts'
+import { choosesLog } from './siblings.ts'
 import { hasStartedGroup, isExcludedFromRound } from './strangers.ts'
 
 interface Tally {
@@ -53,7 +54,7 @@ const blankFields = {
 export function tallyResponses(state: State, round: RoundResponses, { members }: ViewState): Tally {
   const received = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
   const admitted = received.filter(({ promise }) => !isExcludedFromRound(state, round, promise))
-  const eligible = omitUnstartedGroups(admitted)
+  const eligible = omitUnchosenGroups(state, round, omitUnstartedGroups(admitted))
 
   const contested = eligible.filter(
     ({ from, promise }) => promise.role !== 'learner' && isVoteContested(round, from.nodeid),
@@ -86,6 +87,28 @@ function omitUnstartedGroups(responses: readonly PrepareResponse[]): readonly Pr
 
   return responses.filter(
     ({ promise }) => promise.group === null || startedGroups.includes(promise.group.random),
+  )
+}
+
+/**
+ * Leaves out the other groups if this replica has no group yet, but some member's epoch lists it as a
+ * voter. The replica was joining that group, for example because an operator chose it, and only another
+ * such choice can change that (R5.56).
+ */
+function omitUnchosenGroups(
+  state: State,
+  { force }: RoundResponses,
+  responses: readonly PrepareResponse[],
+): readonly PrepareResponse[] {
+  if (state.group !== null || choosesLog(force)) return responses
+
+  const chosenGroups = responses
+    .filter(({ promise }) => promise.epoch.participants.some(({ storeId }) => storeId === state.storeId))
+    .map(({ promise }) => promise.group?.random)
+  if (chosenGroups.length === 0) return responses
+
+  return responses.filter(
+    ({ promise }) => promise.group === null || chosenGroups.includes(promise.group.random),
   )
 }
 

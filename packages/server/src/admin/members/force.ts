@@ -100,7 +100,7 @@ function notForcedError(outcome: Outcome, deadlineMs: number): RequestError {
 
   if (outcome === 'undecided') {
     // The replica keeps the order until the view changes, an epoch starts, or a round carries it out or
-    // rejects it (R5.30). If the group still has no majority by then, the operator must repeat it
+    // rejects it (R5.54). If the group still has no majority by then, the operator must repeat it
     // (docs/protocol/limits.md).
     const message = `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
     return new RequestError(504, 'undecided', message)

@@ -155,9 +155,7 @@ function forceSide(group: Group, replica: Replica): void {
 
 /** Forces a round to get past an obstacle that the group cannot overcome. All voters must be present. */
 export function removeObstacle(group: Group, replica: Replica): void {
-  const { round } = replica.state
-  const isAlreadyForcing = round !== null && round.force !== null && !round.expired
-  if (isAlreadyForcing) return
+  if (hasOpenOrder(group)) return
 
   group.census.count('operator removes an obstacle')
   forceRound(group, replica)
@@ -171,15 +169,18 @@ export function resolveSiblings(group: Group): boolean {
     return conflict?.reason === 'siblings' ? [{ replica, nodeids: conflict.sides.flat() }] : []
   })
   if (reports.length === 0) return false
-
-  const isOrderPending = replicas.some(({ state }) => state.force !== null)
-  if (isOrderPending) return true
+  if (hasOpenOrder(group)) return true
 
   const { random } = group.world.environment
   const { replica, nodeids } = random.pick(reports)
   group.census.count('operator chooses between sibling generations')
   forceRound(group, replica, { logOf: random.pick(nodeids) })
   return true
+}
+
+/** The operator waits for an order's outcome, because repeating it would hide an order that is stuck (R5.54). */
+function hasOpenOrder(group: Group): boolean {
+  return group.listReplicas().some(({ state }) => state.order !== null)
 }
 
 function forceRound(group: Group, replica: Replica, options: ForceOptions = {}): void {
