@@ -48,6 +48,16 @@ class OutcomeWatcher {
   readonly #resolve: (outcome: Outcome) => void
   readonly #cleanups: (() => void)[]
 
+  /**
+   * What the events since the order have shown.
+   *
+   * - `waiting`: nothing, so any obstacle in the status predates the order.
+   * - `blocked`: a round has failed.
+   * - `installed`: the replica has started to catch up, so another node may already be in the new generation.
+   *   An obstacle then no longer proves that nothing was forced.
+   */
+  #progress: 'waiting' | 'blocked' | 'installed' = 'waiting'
+
   constructor(replica: ForcedReplica, deadlineMs: number, resolve: (outcome: Outcome) => void) {
     this.#replica = replica
     this.#resolve = resolve
@@ -55,11 +65,12 @@ class OutcomeWatcher {
     this.#cleanups = [
       replica.on('quorum', () => this.#onQuorum()),
       replica.on('no-quorum', ({ obstacle }) => this.#onNoQuorum(obstacle)),
+      replica.on('catching-up', () => {
+        this.#progress = 'installed'
+      }),
     ]
 
-    // Within one view, the replica does not report an unchanged obstacle again, so look it up at the
-    // deadline.
-    this.#schedule(deadlineMs, () => this.#resolve(replica.status.obstacle ?? 'undecided'))
+    this.#schedule(deadlineMs, () => this.#resolve(this.#findRejection() ?? 'undecided'))
   }
 
   close(): void {
@@ -79,7 +90,8 @@ class OutcomeWatcher {
 
   #onNoQuorum(obstacle: Obstacle | null): void {
     // Without an obstacle, the event only means that no epoch has started yet.
-    if (obstacle === null) return
+    if (obstacle === null || this.#progress === 'installed') return
+    this.#progress = 'blocked'
 
     if (obstacle.reason !== this.#initialStatus.obstacle?.reason) {
       this.#resolve(obstacle)
@@ -89,9 +101,13 @@ class OutcomeWatcher {
     this.#schedule(gracePeriodMs, () => {
       // If the obstacle is gone, keep waiting: the replica may still reach a quorum, for example in a new
       // view.
-      const remaining = this.#replica.status.obstacle
+      const remaining = this.#findRejection()
       if (remaining !== null) this.#resolve(remaining)
     })
+  }
+
+  #findRejection(): Obstacle | null {
+    return this.#progress === 'blocked' ? this.#replica.status.obstacle : null
   }
 
   #schedule(delayMs: number, callback: () => void): void {

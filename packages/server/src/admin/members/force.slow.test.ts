@@ -212,6 +212,33 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
   equal(response.members, status.members)
 })
 
+for (const [situation, eventNames] of [
+  ['no round has decided it', []],
+  ['the transfer of its log has stalled', ['catching-up', 'no-quorum']],
+] as const) {
+  test(`an order is undecided, rather than rejected, if ${situation}`, async ({ survivor }) => {
+    const events = new EventEmitter()
+    const replica = {
+      status: survivor.status,
+      on(name: string, listener: (event: object) => void) {
+        events.on(name, listener)
+        return () => {}
+      },
+      admin: {
+        force() {
+          for (const name of eventNames)
+            events.emit(name, { obstacle: { reason: 'bootstrap', missing: [4] } })
+        },
+      },
+    }
+    const order = { missing: [2, 3], voters: [1] }
+
+    const error = await force(replica as ForcedReplica, order, 10).catch((error) => error)
+
+    equal([error.status, error.code], [504, 'undecided'])
+  })
+}
+
 test('an impossible order fails with the obstacle, no later than its deadline', async (context) => {
   const order = { missing: [2, 3], voters: [3] }
   for (const deadlineMs of [60_000, 100]) {

@@ -99,10 +99,10 @@ function notForcedError(outcome: Outcome, deadlineMs: number): RequestError {
   }
 
   if (outcome === 'undecided') {
-    // The replica keeps the order until the view changes, an epoch starts, or a round carries it out or
-    // rejects it (R5.54). If the group still has no majority by then, the operator must repeat it
-    // (docs/protocol/limits.md).
-    const message = `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
+    // The replica may be waiting for its disk, or still fetching the forced log (R5.54).
+    const message =
+      `The order has not taken effect within ${deadlineMs} ms, but it still may. ` +
+      `Check \`${cliName()} status\`, and repeat the order only if this node stays blocked and is not catching up`
     return new RequestError(504, 'undecided', message)
   }
 
