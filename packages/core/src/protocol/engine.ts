@@ -149,6 +149,9 @@ function onApplied(state: State, applied: AppliedInput): void {
 
 function onForce(state: State, { force }: InputOf<'force'>): void {
   state.order = { stage: 'pending', force }
+
+  // If the round rejects the order, it must say so even if the obstacle has not changed.
+  state.obstacle = null
   startRound(state)
 }
 

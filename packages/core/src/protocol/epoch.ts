@@ -26,7 +26,7 @@ import type { InstalledState } from './epoch-state.ts'
 import { notify, send } from './output.ts'
 import { recountUncommitted, scheduleOpenCommands, trackCommitted } from './proposals.ts'
 import { retryOpenReads, serveReads } from './reads.ts'
-import { completeOrder } from './round/order.ts'
+import { completeOrderIfEntered } from './round/order.ts'
 import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { mayContinueUpgrade } from './round/upgrade.ts'
@@ -52,7 +52,7 @@ export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   if (state.group !== null && !sameGroup(state.group, install.group)) forgetDigests(state)
 
   enterEpoch(state, install)
-  completeOrder(state, install.group)
+  completeOrderIfEntered(state, install.group)
   state.departed.clear()
   installed.sentAck = install.base
   for (const { body, payload } of entries) {

@@ -76,8 +76,8 @@ export function chooseLog(
 /**
  * Returns the voters and standbys that adopted the highest epoch. Their logs are the candidates (R6.1).
  *
- * An operator can force a log that only a learner has. Until a voter or standby has fetched that log, the
- * learners stand in for them, or any round that interrupts the transfer would block the group again (R5.55).
+ * An operator can force a log that only a learner has. In a forced generation, learners therefore stand in if
+ * no voter or standby has a log. Otherwise any round during the transfer would block the group again (R5.55).
  */
 export function findCandidates<T extends Pick<NodePromise, 'promise'>>(members: readonly T[]): T[] {
   const withLog = members.filter(({ promise }) => !promise.blank && !mayNeverHaveStarted(promise))

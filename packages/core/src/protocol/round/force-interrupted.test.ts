@@ -6,7 +6,7 @@
 import { takeSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
+import { assertAllHave, Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import type { Force } from '../input.ts'
 import type { Obstacle } from '../output.ts'
 import { testRule } from '../test-rule.test-support.ts'
@@ -439,12 +439,78 @@ test("a learner's forced log does not cover a second loss of the voters' data", 
   assert.equal(ensemble.actor(1).state.obstacle, { reason: 'lost-data', nodeids: [1, 2, 3] })
 })
 
-testRule(test, 'the voters remember which group the operator chose', 'chosen-group-forgotten', (protocol) => {
-  const ensemble = startOutage(twoGroups, protocol)
+testRule(
+  test,
+  'the voters keep joining the group that the operator chose',
+  'chosen-group-forgotten',
+  (protocol) => {
+    const ensemble = startOutage(twoGroups, protocol)
 
-  forceBesideLateLearner(ensemble, twoGroups, 1, 0)
+    forceBesideLateLearner(ensemble, twoGroups, 1, 0)
 
-  assertRecovers(ensemble, twoGroups)
+    assertRecovers(ensemble, twoGroups)
+  },
+)
+
+testRule(
+  test,
+  'an order lapses if the group continues without its member',
+  'unlisted-order-kept',
+  (protocol) => {
+    const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3, 4)
+    for (const id of [1, 2]) ensemble.actor(id).slow = true
+    formView(ensemble, [1, 2, 3, 4])
+    ensemble.pass(longOutageMs)
+
+    // Nodes 1 and 2 recover just after the order, and continue without nodes 3 and 4.
+    ensemble.force(3, { logOf: 3 })
+    ensemble.deliver(1)
+    for (const id of [1, 2]) resumeDisk(ensemble, id)
+    for (const id of [3, 4]) ensemble.actor(id).slow = true
+    expireTakeover(ensemble, 1)
+    ensemble.pass(900)
+
+    // Node 4 gets the view's one immediate round, so the round for node 3 will be postponed (R5.7).
+    resumeDisk(ensemble, 4)
+    ensemble.pass(900)
+    commit(ensemble, 1, 'confirmed')
+    resumeDisk(ensemble, 3)
+    ensemble.pass(longOutageMs)
+
+    assertAllHave(ensemble, 'confirmed')
+  },
+)
+
+testRule(
+  test,
+  "a learner's forced log does not replace what the voters confirmed since",
+  'outdated-learner-stands-in',
+  (protocol) => {
+    const ensemble = withLaggingVoter(protocol)
+    meet(ensemble, [3, 4])
+    ensemble.force(3, learnerIsAhead.order)
+    ensemble.deliverUntil(({ type }) => type === 'install')
+    ensemble.deliver(1)
+    meet(ensemble, [1, 2, 3], [4])
+    commit(ensemble, 1, 'confirmed')
+
+    meet(ensemble, [1, 2, 3, 4])
+    ensemble.pass(longOutageMs)
+
+    ensemble.restartBlank(4)
+    meet(ensemble, [1, 2, 3, 4])
+    assertAllHave(ensemble, 'kept confirmed')
+  },
+)
+
+test("a learner whose disk hangs can force another node's log", () => {
+  const ensemble = startOutage(onlyOneVoterHasData)
+
+  ensemble.actor(4).slow = true
+  ensemble.force(4, { logOf: 3 })
+  ensemble.pass(1000)
+
+  assertAllHave(ensemble, 'kept')
 })
 
 test.run()

@@ -80,6 +80,19 @@ testRule(test, 'a force request survives an interrupted round', 'force-forgotten
   assert.ok(ensemble.actor(1).state.active)
 })
 
+test('each rejected force request is reported, even if the obstacle is the same as before', () => {
+  const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+  ensemble.view([1])
+  ensemble.deliver()
+  const report = ensemble.takeTranscript().at(-1)
+  assert.match(`${report}`, '1! no-quorum')
+
+  ensemble.force(1, {})
+  ensemble.deliver()
+
+  assert.is(ensemble.takeTranscript().at(-1), report)
+})
+
 test('a rejected force request does not apply to later rounds', () => {
   const ensemble = withBlankVoters()
 

@@ -24,6 +24,7 @@ import type { RoundState } from './round-state.ts'
  */
 export function awaitsOwnNode({ self }: State, { force, promises, refusals }: RoundState): boolean {
   if (force === null || force.missing.includes(self.nodeid)) return false
+  if (force.logOf !== null && force.logOf !== self.nodeid) return false
 
   const responses = [...promises.values(), ...refusals.values()]
   return !responses.some(({ from }) => from.nodeid === self.nodeid)

@@ -23,7 +23,7 @@ import type { State } from '../state.ts'
 import { resetEstimate } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './archive.ts'
 import { areSiblings } from './generations.ts'
-import { dropSupersededOrder } from './order.ts'
+import { dropOrderIfGroupContinues } from './order.ts'
 import { refuse, standDownAsIncompatible } from './refuse.ts'
 import { isInView, memberKey, type PromiseState } from './round-state.ts'
 import { reserveIfLate } from './slow-members.ts'
@@ -67,8 +67,10 @@ export function onInstall(state: State, _from: Process, install: Install): void 
 function acceptOrRefuse(state: State, install: Install): void {
   const { ballot } = install
 
+  const isSuperseded = compareBallots(state.promised, ballot) > 0
+  if (!isSuperseded) dropOrderIfGroupContinues(state, install)
+
   if (!hasPromised(state, install)) {
-    const isSuperseded = compareBallots(state.promised, ballot) > 0
     if (!isSuperseded) refuseInstall(state, ballot, 'missed')
     return
   }
@@ -93,7 +95,6 @@ function acceptOrRefuse(state: State, install: Install): void {
 /** Adopts the epoch if the log contains the base, and starts catching up otherwise (R5.15, R5.16). */
 function accept(state: State, install: Install): void {
   state.installed = createInstalledState(install)
-  dropSupersededOrder(state, install)
 
   // The round succeeded, so its coordinator regains its rank (R5.4).
   state.obstacle = null

@@ -30,7 +30,7 @@ export function recordForcedInstall(state: State, force: Force, install: Install
 }
 
 /** Forgets an order that is in doubt if `group`, which some member has entered, is its generation. */
-export function completeOrder(state: State, group: GroupId | null): void {
+export function completeOrderIfEntered(state: State, group: GroupId | null): void {
   const { order } = state
   if (order?.stage !== 'in-doubt' || group === null) return
 
@@ -38,14 +38,14 @@ export function completeOrder(state: State, group: GroupId | null): void {
 }
 
 /** What a PROMISE or a REFUSE says about its sender. */
-interface Standing {
+interface SenderState {
   readonly group: GroupId | null
   readonly promised: Ballot
 }
 
 /** Updates an order that is in doubt with a member's response to any round, whoever coordinates it. */
-export function updateOrder(state: State, from: Process, { group, promised }: Standing): void {
-  completeOrder(state, group)
+export function updateOrder(state: State, from: Process, { group, promised }: SenderState): void {
+  completeOrderIfEntered(state, group)
 
   const { order } = state
   if (order?.stage !== 'in-doubt') return
@@ -57,8 +57,11 @@ export function updateOrder(state: State, from: Process, { group, promised }: St
   if (order.donors.size === 0) state.order = { stage: 'pending', force: order.force }
 }
 
-/** Drops the order when this replica accepts an INSTALL that it did not force, because the group continues. */
-export function dropSupersededOrder(state: State, { ballot, forced }: Install): void {
+/**
+ * Drops the order if an INSTALL was not forced by this replica. The group then continues, with or without this
+ * replica, and forcing it afterwards could give up commands that the operator knows nothing about.
+ */
+export function dropOrderIfGroupContinues(state: State, { ballot, forced }: Install): void {
   const isForcedHere = forced && ballot.incarnation === state.self.incarnation
   if (!isForcedHere) state.order = null
 }

@@ -77,7 +77,16 @@ function attendance(
   const present = promises.map(({ nodeid }) => nodeid)
   const set = { nodeids, policy }
   for (const { promise } of promises) Object.assign(promise, { voters: set })
-  return { set, voters: promises, all: promises, silent: [], groupKnown: false, ring, nodeids: present }
+  return {
+    set,
+    voters: promises,
+    all: promises,
+    silent: [],
+    groupKnown: false,
+    hasOutdatedLearners: false,
+    ring,
+    nodeids: present,
+  }
 }
 
 test('policy majority: a view is primary exactly when R5.20 says so', () => {

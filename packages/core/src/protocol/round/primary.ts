@@ -39,6 +39,7 @@ export function evaluateView(attendance: Attendance): Verdict {
   const missing = listAbsentVoters(set, voters)
 
   if (epoch === undefined) return evaluateBootstrap(attendance, missing)
+  if (attendance.hasOutdatedLearners) return blocked({ reason: 'bootstrap', missing })
   if (lacksCorosyncQuorum(attendance)) return blocked(explainNoQuorum(attendance, epoch, missing))
 
   const intact = listIntactVoters(attendance, epoch)
