@@ -102,8 +102,9 @@ export class FaultModel {
   ): boolean {
     const holders = electorate.filter((voter) => this.#hasCurrentData(voter))
 
-    // If all voters have archived their state, a learner may hold the only copy.
-    if (this.#hasAnyNodeArchived && holders.length === 0) return false
+    // After a forced round, a standby or learner may hold the only copy until a voter has fetched it.
+    const wasForced = this.#hasAnyNodeArchived || compareBallots(this.#latestGeneration, noBallot) > 0
+    if (wasForced && holders.length === 0) return false
     if (!holders.includes(nodeid)) return true
 
     const remainingHolders = holders.filter((voter) => voter !== nodeid)
