@@ -1,6 +1,7 @@
 // Two hosts on real daemons, each of which is forced while the other is off (docs/protocol/recovery.md).
 // The operator does only what `quorate status` prints.
 
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -28,6 +29,17 @@ function startService(nodeid: number): void {
     onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
   services.set(nodeid, service)
+}
+
+async function startCluster(tokenMs: number): Promise<void> {
+  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs, quorum: { twoNode: true } })
+  for (const nodeid of [1, 2]) startService(nodeid)
+  await waitForStanding(1, 'ok', true)
+}
+
+async function stopCluster(): Promise<void> {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await cluster?.close()
 }
 
 async function losePower(nodeid: number): Promise<void> {
@@ -119,9 +131,7 @@ async function followAdvice(kept: number): Promise<void> {
 }
 
 test('the live host keeps its data and serves when the abandoned host returns', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: longTokenMs, quorum: { twoNode: true } })
-  for (const nodeid of [1, 2]) startService(nodeid)
-  await waitForStanding(1, 'ok', true)
+  await startCluster(longTokenMs)
   await append(1, 'both')
 
   await forceBothHosts()
@@ -162,9 +172,23 @@ test('`fenced --all` reaches the node in QUORATE_OPERATOR, even if no systemd un
   await append(1, 'fenced')
 })
 
-test.after(async () => {
-  for (const service of services.values()) await service.kill('SIGKILL')
-  await cluster?.close()
+test('`fenced` waits for Corosync to exclude a host whose service died first', async () => {
+  await stopCluster()
+  for (const nodeid of [1, 2]) rmSync(join(folder, `${nodeid}`), { recursive: true })
+  lastRevision = 0
+
+  // With this token timeout, the ring stalls for 22 s after a host has died.
+  await startCluster(10_000)
+  await append(1, 'both')
+
+  await services.get(2)?.kill('SIGKILL')
+  await waitForStanding(1, 'no-quorum', false)
+  await losePower(2)
+
+  await runSuccessfully(1, 'quorate fenced 2')
+  is(await append(1, 'alone'), 'both alone')
 })
+
+test.after(stopCluster)
 
 test.run()

@@ -13,7 +13,12 @@ import { strict } from '../../service/schemas.ts'
 import { define, nodeidSchema } from '../define.ts'
 import { describeOutage } from '../status/operator-messages.ts'
 
-const commandDeadlineMs = 10_000
+/**
+ * If the fenced node's service died before its host, the node has already left the group, but no round can
+ * finish until Corosync has excluded the host as well. The deadline must allow for a long token timeout.
+ */
+const commandDeadlineMs = 60_000
+
 const pollIntervalMs = 20
 
 /**

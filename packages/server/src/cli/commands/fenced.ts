@@ -35,8 +35,8 @@ const exclusionTimeoutMs = 60_000
 
 const retryIntervalMs = 500
 
-/** Allows for the 10 s that the node may spend waiting for the group to continue. */
-const responseTimeoutMs = 20_000
+/** Allows for the 60 s that the node may spend waiting for the group to continue. */
+const responseTimeoutMs = 70_000
 
 interface FencingReport extends OutputOptions {
   /** The fenced node's id or host name. */
