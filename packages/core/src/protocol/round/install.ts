@@ -68,10 +68,12 @@ function acceptOrRefuse(state: State, install: Install): void {
   const { ballot } = install
 
   const isSuperseded = compareBallots(state.promised, ballot) > 0
-  if (!isSuperseded) dropOrderIfGroupContinues(state, install)
+  if (isSuperseded) return
+
+  dropOrderIfGroupContinues(state, install)
 
   if (!hasPromised(state, install)) {
-    if (!isSuperseded) refuseInstall(state, ballot, 'missed')
+    refuseInstall(state, ballot, 'missed')
     return
   }
 

@@ -37,7 +37,7 @@ export function completeOrderIfEntered(state: State, group: GroupId | null): voi
   if (sameGroup(group, order.install.group)) state.order = null
 }
 
-/** What a PROMISE or a REFUSE says about its sender. */
+/** The sender's group and promised ballot, as a PROMISE or a REFUSE reports them. */
 interface SenderState {
   readonly group: GroupId | null
   readonly promised: Ballot

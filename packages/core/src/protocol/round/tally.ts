@@ -82,12 +82,7 @@ export function isVoteContested({ promises }: RoundResponses, nodeid: number): b
 
 /** Leaves out the members of a group that may never have started, provided that another one has (R5.26). */
 function omitUnstartedGroups(responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
-  const startedGroups = responses.filter(hasStartedGroup).map(({ promise }) => promise.group?.random)
-  if (startedGroups.length === 0) return responses
-
-  return responses.filter(
-    ({ promise }) => promise.group === null || startedGroups.includes(promise.group.random),
-  )
+  return omitOtherGroups(responses.filter(hasStartedGroup), responses)
 }
 
 /**
@@ -102,14 +97,21 @@ function omitUnchosenGroups(
 ): readonly PrepareResponse[] {
   if (state.group !== null || choosesLog(force)) return responses
 
-  const chosenGroups = responses
-    .filter(({ promise }) => promise.epoch.participants.some(({ storeId }) => storeId === state.storeId))
-    .map(({ promise }) => promise.group?.random)
-  if (chosenGroups.length === 0) return responses
-
-  return responses.filter(
-    ({ promise }) => promise.group === null || chosenGroups.includes(promise.group.random),
+  const listingThisVoter = responses.filter(({ promise }) =>
+    promise.epoch.participants.some(({ storeId }) => storeId === state.storeId),
   )
+  return omitOtherGroups(listingThisVoter, responses)
+}
+
+/** Leaves out the members of every group that no `preferred` response names, unless `preferred` is empty. */
+function omitOtherGroups(
+  preferred: readonly PrepareResponse[],
+  responses: readonly PrepareResponse[],
+): readonly PrepareResponse[] {
+  if (preferred.length === 0) return responses
+
+  const groups = preferred.map(({ promise }) => promise.group?.random)
+  return responses.filter(({ promise }) => promise.group === null || groups.includes(promise.group.random))
 }
 
 /**

@@ -49,9 +49,9 @@ class OutcomeWatcher {
   readonly #cleanups: (() => void)[]
 
   /**
-   * What the events since the order have shown.
+   * The order's progress, as far as the replica's events show it.
    *
-   * - `waiting`: nothing, so any obstacle in the status predates the order.
+   * - `waiting`: no round has reported a result, so any obstacle in the status predates the order.
    * - `blocked`: a round has failed.
    * - `installed`: the replica has started to catch up, so another node may already be in the new generation.
    *   An obstacle then no longer proves that nothing was forced.

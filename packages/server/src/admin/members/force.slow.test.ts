@@ -60,6 +60,20 @@ function tryForce(
   )
 }
 
+/** Returns a fake replica that calls `onForce` when it receives an order, so that the test can emit its events. */
+function createStub(status: ForcedReplica['status'], onForce: (events: EventEmitter) => void) {
+  const events = new EventEmitter()
+
+  return {
+    status,
+    on(name: string, listener: (event: object) => void) {
+      events.on(name, listener)
+      return () => {}
+    },
+    admin: { force: () => onForce(events) },
+  }
+}
+
 for (const [order, reason] of [
   [{}, /not listed: 2, 3/],
   [{ missing: [2] }, /not listed: 3/],
@@ -125,23 +139,13 @@ test('an order fails if the missing nodes return before a round has carried it o
 })
 
 test('an order succeeds if it follows an ordinary epoch whose event comes late', async ({ survivor }) => {
-  const events = new EventEmitter()
-  const replica = {
-    status: survivor.status,
-    on(name: string, listener: (event: object) => void) {
-      events.on(name, listener)
-      return () => {}
-    },
-    admin: {
-      force() {
-        events.emit('quorum')
-        setImmediate(() => {
-          replica.status = { ...replica.status, primary: true, generation: 'another' }
-          events.emit('quorum')
-        })
-      },
-    },
-  }
+  const replica = createStub(survivor.status, (events) => {
+    events.emit('quorum')
+    setImmediate(() => {
+      replica.status = { ...replica.status, primary: true, generation: 'another' }
+      events.emit('quorum')
+    })
+  })
   const order = { missing: [2, 3], voters: [1] }
 
   is((await force(replica as ForcedReplica, order, 60_000)).primary, true)
@@ -186,26 +190,16 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
   survivor,
 }) => {
   const { status } = survivor
-  const listeners = new Map<string, (event: object) => void>()
-  const replica = {
-    status,
-    on(name: string, listener: (event: object) => void) {
-      listeners.set(name, listener)
-      return () => {}
-    },
-    admin: {
-      force() {
-        listeners.get('no-quorum')?.({ obstacle: status.obstacle })
-        replica.status = { ...status, obstacle: null }
+  const replica = createStub(status, (events) => {
+    events.emit('no-quorum', { obstacle: status.obstacle })
+    replica.status = { ...status, obstacle: null }
 
-        // The round takes longer than `gracePeriodMs`, after which `force` checks the obstacle again.
-        setTimeout(() => {
-          replica.status = { ...replica.status, generation: 'another' }
-          listeners.get('quorum')?.({})
-        }, 2_500)
-      },
-    },
-  }
+    // The round takes longer than `gracePeriodMs`, after which `force` checks the obstacle again.
+    setTimeout(() => {
+      replica.status = { ...replica.status, generation: 'another' }
+      events.emit('quorum', {})
+    }, 2_500)
+  })
 
   const response = await force(replica as ForcedReplica, { missing: [2, 3], voters: [1] }, 60_000)
 
@@ -217,20 +211,10 @@ for (const [situation, eventNames] of [
   ['the transfer of its log has stalled', ['catching-up', 'no-quorum']],
 ] as const) {
   test(`an order is undecided, rather than rejected, if ${situation}`, async ({ survivor }) => {
-    const events = new EventEmitter()
-    const replica = {
-      status: survivor.status,
-      on(name: string, listener: (event: object) => void) {
-        events.on(name, listener)
-        return () => {}
-      },
-      admin: {
-        force() {
-          for (const name of eventNames)
-            events.emit(name, { obstacle: { reason: 'bootstrap', missing: [4] } })
-        },
-      },
-    }
+    const obstacle = { reason: 'bootstrap', missing: [4] }
+    const replica = createStub(survivor.status, (events) => {
+      for (const name of eventNames) events.emit(name, { obstacle })
+    })
     const order = { missing: [2, 3], voters: [1] }
 
     const error = await force(replica as ForcedReplica, order, 10).catch((error) => error)
