@@ -13,7 +13,7 @@ import {
   type ReplicaStatus,
 } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
-import { describeWithQdevice } from './qdevice.ts'
+import { describeWithQdevice, mentionQdevice } from './qdevice.ts'
 
 /** Shorter outages are not logged, because they are normal when a group starts or gains a member. */
 const loggedOutageMsMin = 1_000
@@ -67,7 +67,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
   if (catchingUp !== null) return explainCatchUp(catchingUp)
 
   const obstacle = status.obstacle ?? status.conflict
-  if (obstacle === null) return explainUnfinishedRound(status)
+  if (obstacle === null) return mentionQdevice(explainUnfinishedRound(status))
   return explainObstacle(obstacle, 'Nothing can be committed here')
 }
 

@@ -1,8 +1,8 @@
-// Advice for a cluster of two hosts and a qdevice, an external arbiter that casts a vote in Corosync's
-// quorum. The usual ways to regain a quorum do not work in such a cluster.
-//
-// test/deploy/hosts/qdevice.all.test.ts verifies this advice by following it.
+// Advice for a cluster with a qdevice, an external arbiter that casts a vote in Corosync's quorum. A qdevice
+// can delay any new ring. If it arbitrates between two hosts, the usual ways to regain a quorum also do not
+// work, and test/deploy/hosts/qdevice.all.test.ts verifies our advice for that case by following it.
 
+import type { Problem } from '@quorate/client'
 import type { Obstacle } from '@quorate/core'
 
 const cancelWaitCommand = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
@@ -17,17 +17,37 @@ const disableQdeviceCommand =
 
 export const enableQdeviceCommand = 'corosync-cfgtool -R && systemctl start corosync-qdevice'
 
-/** This is process-wide state, like the CLI's name, because a process runs on only one Corosync. */
-let hasQdevice = (): boolean => false
+interface QdeviceDetector {
+  hasQdevice(): boolean
 
-/** Installs the function that tells whether the cluster currently consists of two hosts and a qdevice. */
-export function setQdeviceDetector(detector: () => boolean): void {
-  hasQdevice = detector
+  /** True if the cluster has two hosts, and the group depends on their quorum. */
+  isPair(): boolean
+}
+
+/** This is process-wide state, like the CLI's name, because a process runs on only one Corosync. */
+let detector: QdeviceDetector = { hasQdevice: () => false, isPair: () => false }
+
+export function setQdeviceDetector(newDetector: QdeviceDetector): void {
+  detector = newDetector
+}
+
+/**
+ * Adds the qdevice, if there is one, as a possible cause of a stall. After each new ring, Corosync waits for
+ * the qdevice's vote. It delivers nothing and responds to nobody meanwhile, so we cannot ask it why.
+ */
+export function mentionQdevice<Stall extends Pick<Problem, 'message' | 'hint'>>(stall: Stall): Stall {
+  if (!detector.hasQdevice()) return stall
+
+  return {
+    ...stall,
+    message: `${stall.message}. Corosync may also be waiting for its qdevice, by default for up to 30 s`,
+    hint: `First check the qdevice with "corosync-qdevice-tool -s". ${stall.hint}`,
+  }
 }
 
 /** Describes an obstacle in the form `cause: advice`, or returns `null` if the usual advice applies. */
 export function describeWithQdevice(obstacle: Obstacle): string | null {
-  if (obstacle.reason !== 'no-quorum' || !hasQdevice()) return null
+  if (obstacle.reason !== 'no-quorum' || !detector.hasQdevice() || !detector.isPair()) return null
 
   const [missingNode] = obstacle.missing
   if (missingNode === undefined) {

@@ -13,6 +13,7 @@ import { type Cmap, type ConfiguredNode, CorosyncError } from '@quorate/cmap-con
 import { cliName } from '../../service/cli-name.ts'
 import { type Link, linkHint, mtuHint, nameLinks, readLinks, toLinkKey } from './links.ts'
 import { type Finding, nameNodes } from './operator-messages.ts'
+import { mentionQdevice } from './qdevice.ts'
 
 /** Corosync's `stats` map. */
 export type CorosyncStats = Pick<Cmap, 'get'>
@@ -148,11 +149,13 @@ export class RingHealth {
     const isUnresponsive = this.#lastCheckMs - this.#lastReadStartMs > this.#calmPeriodMs
     if (this.#ringStreak < unstableStreakMin && !isUnresponsive) return null
 
-    return explainInstability(isUnresponsive ? unresponsiveDaemon : repeatedRings, {
+    const connectivity = {
       self: this.#self,
       reachable: this.#peers.filter((peer) => this.#isReachable(peer)),
       unreachable: this.unreachable,
-    })
+    }
+    if (isUnresponsive) return mentionQdevice(explainInstability(unresponsiveDaemon, connectivity))
+    return explainInstability(repeatedRings, connectivity)
   }
 
   get #peers(): number[] {

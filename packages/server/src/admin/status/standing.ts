@@ -13,6 +13,7 @@ import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import { cliName } from '../../service/cli-name.ts'
 import { mtuHint } from './links.ts'
 import { describeFinding, type Finding, nameNodes } from './operator-messages.ts'
+import { mentionQdevice } from './qdevice.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMsMax = 5_000
@@ -64,7 +65,7 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
   // While the ring is unstable or stalled, every node seems silent, so none of them is blamed.
   if (instability !== null) return
   if (ring !== null && quietMs > stalledAfterMs) {
-    yield describeStall(observations, ringMembers)
+    yield mentionQdevice(describeStall(observations, ringMembers))
     return
   }
 

@@ -18,7 +18,10 @@ const fencingSocketPath = '/run/quorate-fenced'
 
 /** Adds the policy's checks to the node's status, and enables the advice in qdevice.ts where it applies. */
 export function watchVotequorum(node: ServiceNode, settings: { readonly value: QuorumSettings }): void {
-  setQdeviceDetector(() => isVotequorumPair(node) && settings.value.device.model !== undefined)
+  setQdeviceDetector({
+    hasQdevice: () => settings.value.device.model !== undefined,
+    isPair: () => isVotequorumPair(node),
+  })
 
   node.addProblems(() => findDisabledQdevice(node, settings.value), { scope: 'node' })
   node.addProblems(() => findMissingFencing(node))
