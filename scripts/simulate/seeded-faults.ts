@@ -9,6 +9,7 @@ import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-f
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
 import { faultsInLoop } from '../../packages/core/seeded-faults/loop.ts'
 import { faultsInMachine } from '../../packages/core/seeded-faults/time.ts'
+import { faultsInViews } from '../../packages/core/seeded-faults/views.ts'
 import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
 import { type FaultResult, type Job, worker } from './worker-jobs.ts'
 
@@ -81,10 +82,10 @@ async function play(
 }
 
 /**
- * Simulated replicas run no effects and use the unmodified machine, so only tests can notice faults there.
+ * Simulated replicas run no effects and use the unmodified machine and transport, so only tests can notice faults there.
  */
 const isSimulated = (fault: SeededFault): boolean =>
-  !(fault in faultsInEffects || fault in faultsInMachine || fault in faultsInLoop)
+  !(fault in faultsInEffects || fault in faultsInMachine || fault in faultsInLoop || fault in faultsInViews)
 
 const createJob = (fault: SeededFault): Job => ({
   type: 'fault',

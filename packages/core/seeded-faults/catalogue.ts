@@ -9,6 +9,7 @@ import type { FaultyRule, SourceEdit } from './faulty-rule.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
+import { faultsInViews } from './views.ts'
 import { faultsInVoters } from './voters.ts'
 
 const catalogue = {
@@ -19,6 +20,7 @@ const catalogue = {
   ...faultsInMachine,
   ...faultsInEffects,
   ...faultsInLoop,
+  ...faultsInViews,
 }
 
 export type SeededFault = keyof typeof catalogue

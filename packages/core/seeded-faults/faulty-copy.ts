@@ -16,6 +16,7 @@ const sourceRoot = fileURLToPath(new URL('../src/', import.meta.url))
 /** Modules that can be imported with a fault, by their path relative to `packages/core/src`. */
 interface Modules {
   readonly 'machine/state/replicated-state.ts': typeof import('../src/machine/state/replicated-state.ts')
+  readonly 'ports/view-merger.ts': typeof import('../src/ports/view-merger.ts')
   readonly 'protocol/engine.ts': typeof import('../src/protocol/engine.ts')
   readonly 'replica/loop/loop.ts': typeof import('../src/replica/loop/loop.ts')
   readonly 'replica/open/open-replica.ts': typeof import('../src/replica/open/open-replica.ts')

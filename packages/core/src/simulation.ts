@@ -18,7 +18,7 @@ export {
   modelEvents,
 } from './in-process/daemon.ts'
 export { DiskImage } from './in-process/memory-storage.ts'
-export { formRing, type Packet, Ring } from './in-process/ring.ts'
+export { formRing, type Packet } from './in-process/ring.ts'
 
 // The protocol's inputs, outputs, state and decisions
 

@@ -112,10 +112,14 @@ test('the first view of a ring must have the same members everywhere', () => {
   assertViolation(logs, /first view of ring 1:8 is \[2\/10\] for one member and \[1\/10,2\/10\] for another/)
 })
 
-test('all members must report the same quorum for a ring, in views and in quorum events', () => {
+test('all members must report the same nodes for a ring', () => {
+  const outdated = { ...joined, nodeids: [2] }
+  assertViolation([log(one, [], joined), log(two, [], outdated)], /node list of ring 1:4 is \[2\]/)
+})
+
+test('the quorum of a ring may change, and differ between its members', () => {
   const quorumLost: TransportEvent = { type: 'quorum', ring: { nodeid: 1, seq: 4n }, quorate: false }
-  assertViolation([log(one, [], joined), log(two, [], joined, quorumLost)], /quorum of ring 1:4 is false/)
-  assertClean(log(one, [], joined), log(two, [], view('membership', 4, both, null)))
+  assertClean(log(one, [], joined), log(two, [], joined, quorumLost))
 })
 
 test('a delivered message must have been sent', () => {

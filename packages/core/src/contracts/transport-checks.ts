@@ -132,7 +132,10 @@ function findDuplicates(keys: readonly string[]): string[] {
   return duplicates
 }
 
-/** All members see the same members in the first view of a ring, and report the same quorum for it. */
+/**
+ * All members see the same nodes in a ring, and the same members in its first view. They need not agree on its
+ * quorum, which a qdevice can change at any time.
+ */
 function ringViolations(logs: readonly ParsedLog[]): string[] {
   const lastValues = new Map<string, string>()
   const violations: string[] = []
@@ -144,11 +147,11 @@ function ringViolations(logs: readonly ParsedLog[]): string[] {
   }
 
   for (const event of logs.flatMap((log) => log.events)) {
-    if (event.type !== 'view' && event.type !== 'quorum') continue
+    if (event.type !== 'view') continue
 
     const ring = ringKey(event.ring)
-    if (event.quorate !== null) checkAgreement(`The quorum of ring ${ring}`, String(event.quorate))
-    if (event.type === 'view' && event.cause === 'ring') {
+    checkAgreement(`The node list of ring ${ring}`, `[${event.nodeids}]`)
+    if (event.cause === 'ring') {
       checkAgreement(`The first view of ring ${ring}`, `[${event.members.map(memberKey)}]`)
     }
   }

@@ -59,10 +59,6 @@ export class GroupRegistry<Listener extends GroupListener> {
     return this.#listeners.get(group) ?? []
   }
 
-  *allListeners(): Iterable<Listener> {
-    for (const listeners of this.#listeners.values()) yield* listeners
-  }
-
   addListener(group: string, listener: Listener): void {
     const listeners = this.#listeners.get(group) ?? new Set()
     listeners.add(listener)

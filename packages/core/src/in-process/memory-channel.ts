@@ -17,10 +17,10 @@ import type {
   TransportListener,
 } from '../ports/transport.ts'
 import { checkMember, checkMessage } from '../ports/transport-arguments.ts'
-import { type GroupChange, ViewMerger } from '../ports/view-merger.ts'
+import { type GroupChange, type RingChange, type RingQuorum, ViewMerger } from '../ports/view-merger.ts'
 import type { Client, Daemon } from './daemon.ts'
 import type { ResolvedNetworkOptions } from './memory-network-options.ts'
-import type { Packet, Ring } from './ring.ts'
+import type { Packet } from './ring.ts'
 
 /** The node on which a channel's process runs. */
 export interface ChannelHost {
@@ -77,7 +77,7 @@ export class MemoryChannel implements Channel, Client {
   #directPeers: readonly Member[] = []
 
   /** The ring on which the quorum service last reported, until the process has read that report. */
-  #unreadQuorum: Ring | undefined
+  #unreadQuorum: RingQuorum | undefined
 
   readonly #events: Fifo<TransportEvent | DirectEvent> = new Fifo()
   #hasJoinReturned = false
@@ -164,12 +164,12 @@ export class MemoryChannel implements Channel, Client {
     this.#enqueue(this.#views.groupChanged(change))
   }
 
-  ringChanged({ id, nodes }: Ring): void {
-    this.#enqueue(this.#views.ringChanged({ ring: id, nodeids: [...nodes] }))
+  ringChanged(change: RingChange): void {
+    this.#enqueue(this.#views.ringChanged(change))
   }
 
-  quorumReported(ring: Ring): void {
-    this.#unreadQuorum = ring
+  quorumReported(quorum: RingQuorum): void {
+    this.#unreadQuorum = quorum
 
     // A joining process reads the report immediately, so that its first view says whether the ring is
     // quorate.
@@ -230,11 +230,11 @@ export class MemoryChannel implements Channel, Client {
   }
 
   readQuorum(): void {
-    const ring = this.#unreadQuorum
-    if (ring === undefined) return
+    const quorum = this.#unreadQuorum
+    if (quorum === undefined) return
 
     this.#unreadQuorum = undefined
-    this.#enqueue(this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate }))
+    this.#enqueue(this.#views.quorumReported(quorum))
   }
 
   /** The network must check this before it calls `dispatch` or `dispatchAll`. */

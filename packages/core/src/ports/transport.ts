@@ -67,7 +67,7 @@ export interface Delivery {
 
 /**
  * The quorum service has decided whether `ring` has a quorum. This is not a new view, and not ordered with
- * messages.
+ * messages. With a qdevice, the decision can change while the ring lasts, and differ between its nodes.
  */
 export interface QuorumChange {
   readonly type: 'quorum'

@@ -79,6 +79,30 @@ test('a ring that is reported again causes no view', () => {
   is(joined().ring(ring(1), [1, 2]), undefined)
 })
 
+test('a ring that is reported again with other nodes replaces the first report', () => {
+  const reports = new Reports()
+  reports.ring(ring(2), [1, 3])
+  reports.ring(ring(2), [1, 2])
+
+  const first = reports.group([member(1), member(2)], member(1))
+
+  equal(
+    [first?.nodeids, first?.members],
+    [
+      [1, 2],
+      [member(1), member(2)],
+    ],
+  )
+})
+
+test('a member that was taken for a ghost appears if the nodes are corrected after the first view', () => {
+  const reports = new Reports()
+  reports.ring(ring(2), [1, 3])
+  equal(reports.group([member(1), member(2)], member(1))?.members, [member(1)])
+
+  equal(reports.ring(ring(2), [1, 2])?.members, [member(1), member(2)])
+})
+
 test('a membership change produces a view with the current ring', () => {
   equal(joined().group([member(1)], member(2)), {
     type: 'view',

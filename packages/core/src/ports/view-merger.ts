@@ -79,13 +79,15 @@ export class ViewMerger {
 
   /**
    * Returns a view even if the members are unchanged, because messages may have been missed between the two
-   * rings. Returns `undefined` if Corosync merely repeats the current ring, as it may whenever any process
-   * joins any group.
+   * rings. Returns `undefined` if Corosync merely repeats the current ring, as it may when it greets a new
+   * connection. The id alone does not identify a repeat, because a greeting can combine the id of a forming
+   * ring with the nodes of the old one (F7).
    */
   ringChanged({ ring, nodeids }: RingChange): View | undefined {
-    if (this.#ring !== undefined && sameRing(ring, this.#ring.ring)) return undefined
+    const change = { ring, nodeids: nodeids.toSorted((a, b) => a - b) }
+    if (this.#ring !== undefined && isSameChange(change, this.#ring)) return undefined
 
-    this.#ring = { ring, nodeids: nodeids.toSorted((a, b) => a - b) }
+    this.#ring = change
     this.#ringChanging = false
     this.#updateGhosts()
 
@@ -144,6 +146,10 @@ export class ViewMerger {
     if (this.#quorum === undefined || this.#ring === undefined || this.#ringChanging) return null
     return sameRing(this.#quorum.ring, this.#ring.ring) ? this.#quorum.quorate : null
   }
+}
+
+function isSameChange(a: RingChange, b: RingChange): boolean {
+  return sameRing(a.ring, b.ring) && a.nodeids.join() === b.nodeids.join()
 }
 
 function includes(members: readonly Member[], member: Member): boolean {

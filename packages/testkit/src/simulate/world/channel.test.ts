@@ -1,8 +1,8 @@
 // Tests how a process reads the events of its daemon: views, quorum, and the daemon's death.
 
 import type { Member } from '@quorate/core'
-import { Daemon, type ModelDriver, Ring } from '@quorate/core/internal/simulation'
-import type { TransportEvent } from '@quorate/core/ports'
+import { Daemon, type ModelDriver } from '@quorate/core/internal/simulation'
+import type { RingChange, RingQuorum, TransportEvent } from '@quorate/core/ports'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Channel } from './channel.ts'
@@ -15,9 +15,11 @@ function member(nodeid: number): Member {
   return { nodeid, pid: nodeid * 10 }
 }
 
+type Ring = RingChange & RingQuorum
+
 /** Creates a ring with the sequence number `seq`. It is quorate if it has more than one node. */
 function createRing(seq: number, ...nodeids: number[]): Ring {
-  return new Ring({ nodeid: 1, seq: BigInt(seq) }, nodeids, new Map(), nodeids.length > 1)
+  return { ring: { nodeid: 1, seq: BigInt(seq) }, nodeids, quorate: nodeids.length > 1 }
 }
 
 /** The channel of a process on node 1, and the events that it delivers. */

@@ -5,14 +5,21 @@
 // notifications or fall behind them. F2 and F10 refer to the facts about Corosync in docs/protocol.
 
 import type { Member } from '@quorate/core'
-import type { Client, Daemon, Packet, Ring } from '@quorate/core/internal/simulation'
-import { type GroupChange, type TransportEvent, ViewMerger } from '@quorate/core/ports'
+import type { Client, Daemon, Packet } from '@quorate/core/internal/simulation'
+import {
+  type GroupChange,
+  type RingChange,
+  type RingId,
+  type RingQuorum,
+  type TransportEvent,
+  ViewMerger,
+} from '@quorate/core/ports'
 import { type Environment, hashBytes } from './environment.ts'
 
 type Notification =
   | Packet
   | { readonly kind: 'group'; readonly change: GroupChange }
-  | { readonly kind: 'ring'; readonly ring: Ring }
+  | { readonly kind: 'ring'; readonly change: RingChange }
   | { readonly kind: 'down' }
 
 /** How often the quorum report is read first when both queues have something to read. */
@@ -29,11 +36,11 @@ export class Channel implements Client {
   readonly #deliver: (event: TransportEvent) => void
 
   #notifications: Notification[] = []
-  #quorumReports: Ring[] = []
+  #quorumReports: RingQuorum[] = []
   #views: ViewMerger
 
   /** The latest ring that the process knows about; `null` while the membership is down. */
-  #ring: Ring | null = null
+  #ring: RingId | null = null
 
   /** True from the first view of a membership until the process reads that the daemon died. */
   isUp = false
@@ -78,12 +85,12 @@ export class Channel implements Client {
     this.#notifications.push({ kind: 'group', change })
   }
 
-  ringChanged(ring: Ring): void {
-    this.#notifications.push({ kind: 'ring', ring })
+  ringChanged(change: RingChange): void {
+    this.#notifications.push({ kind: 'ring', change })
   }
 
-  quorumReported(ring: Ring): void {
-    this.#quorumReports.push(ring)
+  quorumReported(quorum: RingQuorum): void {
+    this.#quorumReports.push(quorum)
   }
 
   /**
@@ -159,10 +166,10 @@ export class Channel implements Client {
   }
 
   #readQuorumReport(): void {
-    const ring = this.#quorumReports.shift() as Ring
-    if (this.isUp && ring !== this.#ring) this.#environment.count('quorum reported before the view')
+    const quorum = this.#quorumReports.shift() as RingQuorum
+    if (this.isUp && quorum.ring !== this.#ring) this.#environment.count('quorum reported before the view')
 
-    const event = this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate })
+    const event = this.#views.quorumReported(quorum)
     if (event !== undefined) this.#deliver(event)
   }
 
@@ -173,12 +180,10 @@ export class Channel implements Client {
       case 'group':
         this.#deliverView(this.#views.groupChanged(notification.change))
         break
-      case 'ring': {
-        const { ring } = notification
-        this.#ring = ring
-        this.#deliverView(this.#views.ringChanged({ ring: ring.id, nodeids: [...ring.nodes] }))
+      case 'ring':
+        this.#ring = notification.change.ring
+        this.#deliverView(this.#views.ringChanged(notification.change))
         break
-      }
       case 'down':
         this.#goDown()
         break

@@ -47,6 +47,7 @@ export class FaultInjector {
     daemonDeath: (node) => this.#killDaemon(node),
     hang: (node) => this.#hangProcess(node),
     daemonHang: (node) => this.#hangDaemon(node),
+    quorumLoss: (node) => node.loseQdevice(),
     directCut: (node) => this.#breakDirectChannel(node, 'cut'),
     directSilent: (node) => this.#breakDirectChannel(node, 'silent'),
     directHeal: () => this.#environment.direct.states.fill('open'),

@@ -142,6 +142,19 @@ export class Node {
     this.process?.channel.daemonDied()
   }
 
+  /** Leaves the node without a quorum in any ring, until `restoreQdevice` is called. */
+  loseQdevice(): void {
+    this.#environment.count('qdevice lost', this.nodeid)
+    this.daemon.setQuorumWithheld(true)
+  }
+
+  restoreQdevice(): void {
+    if (!this.daemon.isQuorumWithheld) return
+
+    this.#environment.count('qdevice returned', this.nodeid)
+    this.daemon.setQuorumWithheld(false)
+  }
+
   /**
    * Slows the disk or the process down until `restoreSpeed` is called.
    *
@@ -162,7 +175,7 @@ export class Node {
     if (this.disk !== null) this.disk.drawSyncUs = null
   }
 
-  /** Cancels all hangs, delays and clock drift, and repairs the disk. Nothing is restarted. */
+  /** Cancels all hangs, delays and clock drift, and repairs the disk and the qdevice. Nothing is restarted. */
   repair(): void {
     if (this.process !== null) {
       this.process.hungUntilUs = 0
@@ -174,6 +187,7 @@ export class Node {
     this.restoreSpeed()
     this.clock.drift(1)
     this.disk?.repair()
+    this.restoreQdevice()
   }
 
   #allocatePid(): number {

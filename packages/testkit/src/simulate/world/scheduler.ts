@@ -21,7 +21,7 @@ const actionWeights = {
   sync: 5,
   /** The disk completes some writes. */
   write: 9,
-  /** A dead process or daemon starts again. */
+  /** A dead process or daemon starts again, or a lost qdevice returns. */
   restart: 2,
   /** The daemon checks whether its ring still matches the network. */
   reform: 3,
@@ -147,14 +147,16 @@ export class Scheduler {
 
   #restart(node: Node): boolean {
     const { isCalm, random } = this.#environment
-    if (node.process !== null && node.daemon.alive) return false
+    if (node.process !== null && node.daemon.alive && !node.daemon.isQuorumWithheld) return false
     if (!isCalm && !random.oneIn(restartOneIn)) return false
 
     if (node.process === null) {
       node.startProcess()
-    } else {
+    } else if (!node.daemon.alive) {
       node.startDaemon()
       this.#network.refresh()
+    } else {
+      node.restoreQdevice()
     }
     return true
   }

@@ -29,6 +29,8 @@ const simulatorEventKinds = [
   'process hung',
   'daemon died',
   'daemon started',
+  'qdevice lost',
+  'qdevice returned',
   'power lost',
   'most nodes lost power',
 
