@@ -26,9 +26,7 @@ export function convertValue(name: string, shape: Shape, raw: unknown, depth = 0
 
   const value = chooseReading(name, shape, raw, depth)
   if (value === undefined) {
-    const needsQuotes = typeof raw === 'number' && depth > 0 && shape.allows(`${raw}`)
-    const hint = needsQuotes ? ', so put the number in quotes' : suggestUnits(name, shape)
-    return { reason: `expected ${shape.describe()}${hint}` }
+    return { reason: `expected ${shape.describe()}${suggestFix(name, shape, raw, depth)}` }
   }
   if (typeof value !== 'object' || value instanceof Uint8Array) return { value }
 
@@ -102,14 +100,21 @@ function listReadings(name: string, raw: unknown): unknown[] {
   // below.
   const trimmed = text.trim()
   const readings = [
-    toNumber(trimmed) ?? parseUnit(name, trimmed),
-    toBigint(trimmed),
+    ...listNumbers(name, trimmed),
     booleans.get(trimmed.toLowerCase()),
     parseContainer(trimmed),
     text,
     trimmed,
   ]
   return readings.filter((reading) => reading !== undefined)
+}
+
+/** `0640` is octal to some readers and decimal to others, so it is not a number to us. */
+const leadingZero = /^\s*[+-]?0\d/
+
+function listNumbers(name: string, text: string): (number | bigint | undefined)[] {
+  if (leadingZero.test(text)) return []
+  return [toNumber(text) ?? parseUnit(name, text), toBigint(text)]
 }
 
 function toText(raw: unknown): string | undefined {
@@ -144,22 +149,44 @@ function parseUnit(name: string, text: string): number | undefined {
   // A bare number already has the unit of the name.
   if (!/[a-z]/i.test(text)) return undefined
 
-  if (isDuration(name)) return durationForm.test(text) ? parseDuration(text) : undefined
-  if (!isSize(name)) return undefined
+  const unit = findUnit(name)
+  if (unit === 'ms') return durationForm.test(text) ? parseDuration(text) : undefined
+  if (unit !== 'bytes') return undefined
 
   const bytes = parseSize(text)
   return Number.isNaN(bytes) ? undefined : bytes
 }
 
-const splitWords = (name: string): string[] => name.split(/(?=[A-Z])/)
-const isDuration = (name: string): boolean => splitWords(name).includes('Ms')
-const isSize = (name: string): boolean => splitWords(name).some((word) => /^(bytes|size)$/i.test(word))
+/** The parts of a name that can follow its unit, as in `bytesPerClientMax`. */
+const qualifiers = /(Per[A-Z][a-z]*|Max|Min|Limit)+$/
 
-/** Returns the end of an error message for a number that accepts units; otherwise an empty string. */
-function suggestUnits(name: string, shape: Shape): string {
-  if (!shape.allows(1)) return ''
-  if (isDuration(name)) return ', or a duration such as 500ms, 30s, 10m, 2h or 7d'
-  return isSize(name) ? ', or a size such as 500kB or 2GiB' : ''
+/** A word that makes a size count something other than bytes, as in `mbCacheSize` or `maxKBytes`. */
+const multiplier = /^([kmgt]i?b?|kilo|mega|giga|tera|kibi|mebi|gibi|tebi)$/i
+
+/**
+ * Returns the unit with which a name ends, if we can convert to it. `maxSizeMb` has none, because `50MB`
+ * must not become 50,000,000 there.
+ */
+function findUnit(name: string): 'ms' | 'bytes' | null {
+  const words = name.replace(qualifiers, '').split(/(?=[A-Z])/)
+  const lastWord = words.at(-1) ?? ''
+  if (lastWord === 'Ms') return 'ms'
+
+  const isSize = /^(bytes|size)$/i.test(lastWord)
+  return isSize && !words.some((word) => multiplier.test(word)) ? 'bytes' : null
+}
+
+/** Returns the end of the error message for a value that has no reading, or an empty string. */
+function suggestFix(name: string, shape: Shape, raw: unknown, depth: number): string {
+  const needsQuotes = typeof raw === 'number' && depth > 0 && shape.allows(`${raw}`)
+  if (needsQuotes) return ', so put the number in quotes'
+
+  const isNumeric = shape.allows(1) || shape.allows(1n)
+  if (isNumeric && leadingZero.test(toText(raw) ?? '')) return ', without a leading zero'
+
+  const unit = shape.allows(1) ? findUnit(name) : null
+  if (unit === 'ms') return ', or a duration such as 500ms, 30s, 10m, 2h or 7d'
+  return unit === 'bytes' ? ', or a size such as 500kB or 2GiB' : ''
 }
 
 /** Returns the array or object that a string holds as JSON, if any. */

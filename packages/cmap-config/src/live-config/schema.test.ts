@@ -281,6 +281,20 @@ const conversions: Record<string, readonly [string, z.ZodType, ...(readonly [unk
   ],
   duration: ['ttlMs', z.int(), ['5m', 300_000], ['5', 5], ['2GiB', rejected]],
   size: ['bytesMax', z.int(), ['2KiB', 2048]],
+  'leading zero': [
+    'a',
+    z.number(),
+    ['0640', rejected],
+    [' -010\n', rejected],
+    ['00.5', rejected],
+    ['0', 0],
+    ['0.5', 0.5],
+    ['0e3', 0],
+  ],
+  'leading zero in a bigint': ['a', z.bigint(), ['0640', rejected], ['0', 0n]],
+  'leading zero in a list': ['a', z.array(z.int()), ['["0640"]', rejected]],
+  'leading zero before a unit': ['ttlMs', z.int(), ['010s', rejected], ['0.5s', 500], ['1h 05m', 3_900_000]],
+  'leading zero in a string': ['a', z.union([z.int(), z.string()]), ['0640', '0640']],
   'preprocessed list': [
     'a',
     z.preprocess((text) => `${text}`.split(','), z.array(z.string())),
@@ -296,6 +310,48 @@ for (const [title, [name, field, ...pairs]] of Object.entries(conversions)) {
     }
   })
 }
+
+/** What `5m` means for each name. */
+const unitsByName = {
+  ttlMsMax: 300_000,
+  delayPerRetryMs: 300_000,
+  sizeCheckIntervalMs: 300_000,
+  size: 5_000_000,
+  outputSizeMax: 5_000_000,
+  uploadSizeLimit: 5_000_000,
+  maxSizeInBytes: 5_000_000,
+  bytesPerClientMax: 5_000_000,
+  bytesPerMs: 5_000_000,
+  maxSizeMb: rejected,
+  maxSizeMB: rejected,
+  sizeKiBMax: rejected,
+  sizeInGigabytes: rejected,
+  mbCacheSize: rejected,
+  maxKBytes: rejected,
+  megaBytesMax: rejected,
+  sizePercent: rejected,
+  sizeCheckIntervalSeconds: rejected,
+  requestsPerMs: rejected,
+}
+
+test('a value may have a unit only if its name counts milliseconds or bytes', async () => {
+  for (const [name, expected] of Object.entries(unitsByName)) {
+    const schema = z.object({ [name]: z.int() })
+
+    const { value, rejectedKeys } = await read(schema, { [name]: '5m' })
+
+    equal(rejectedKeys.length > 0 ? rejected : value?.[name], expected, name)
+    equal((await read(schema, { [name]: '50' })).value, { [name]: 50 })
+  }
+})
+
+test('the reason for a rejected number says what to change', async () => {
+  const schema = z.object({ maxSizeMb: z.int(), mode: z.int() }).partial()
+
+  const { reasons } = await read(schema, { maxSizeMb: '50MB', mode: '0640' })
+
+  equal(reasons, ['expected a whole number', 'expected a whole number, without a leading zero'])
+})
 
 test('a union selects the variant that matches the keys', async () => {
   const x = z.object({ x: z.int() })
