@@ -11,8 +11,22 @@ import { defineService } from '../service/define-service.ts'
 import { query } from '../service/shorthand.ts'
 import { adapters } from './guarantees.test-support.ts'
 
-const oldInput = z.object({ value: z.string() })
-const newInput = oldInput.extend({ expect: z.string().optional(), at: z.date().optional() })
+const oldInput = z.object({ value: z.string(), tags: z.map(z.string(), z.object({})).optional() })
+const newInput = oldInput
+  .extend({
+    expect: z.string().optional(),
+    at: z.date().optional(),
+    tags: z.map(z.string(), z.object({ color: z.string().optional() })).optional(),
+  })
+  .refine(({ expect }) => expect !== '')
+
+const newFields = [
+  { expect: 'WRONG' },
+  { expect: 5 },
+  { expect: '' },
+  { at: '2027-01-01T00:00:00Z' },
+  { tags: [['a', { color: 'red' }]] },
+]
 
 const v1 = defineMachine({
   name: 'register',
@@ -67,7 +81,7 @@ test('no adapter lets the old version ignore a field that only the new version k
     await send({ url, token, path: '/commands/put', input: { value: adapter, comment: 'ignored' } })
 
     for (const path of ['/commands/put', '/queries/get']) {
-      for (const field of [{ expect: 'WRONG' }, { expect: 5 }, { at: '2027-01-01T00:00:00Z' }]) {
+      for (const field of newFields) {
         const code = await send({ url, token, path, input: { value: 'overwritten', ...field } })
         is(code, 'version-too-old', `${adapter} ${path} ${JSON.stringify(field)}`)
       }

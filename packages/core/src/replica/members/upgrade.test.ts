@@ -181,23 +181,28 @@ const schemaChanges: Record<string, readonly [z.ZodType, z.ZodType, unknown, unk
   'in a Set': [z.set(entry), z.set(guardedEntry), new Set([plain]), new Set([guarded])],
 }
 
+/** Returns two versions of a machine whose `put` returns the version that ran it. */
+function definePuts(oldSchema: z.ZodType, newSchema: z.ZodType) {
+  const definition = { name: 'puts', initial: () => ({}) }
+  const version1 = defineMachine({
+    ...definition,
+    version: 1,
+    inputs: { put: oldSchema },
+    reducers: { put: () => 1 },
+  })
+  const version2 = defineMachine({
+    ...definition,
+    version: 2,
+    previous: version1,
+    inputs: { put: newSchema },
+    reducers: { put: () => 2 },
+  })
+  return [version1, version2] as const
+}
+
 for (const [change, [oldSchema, newSchema, oldInput, newInput]] of Object.entries(schemaChanges)) {
   test(`without migrate, an input that only the new schema understands fails until the switch: ${change}`, async () => {
-    const definition = { name: 'puts', initial: () => ({}) }
-    const version1 = defineMachine({
-      ...definition,
-      version: 1,
-      inputs: { put: oldSchema },
-      reducers: { put: () => 1 },
-    })
-    const version2 = defineMachine({
-      ...definition,
-      version: 2,
-      previous: version1,
-      inputs: { put: newSchema },
-      reducers: { put: () => 2 },
-    })
-    await using group = await halfUpgraded(version1, version2)
+    await using group = await halfUpgraded(...definePuts(oldSchema, newSchema))
     const { submit } = group.replica
 
     // The first command is sent before the replica knows the group's version.
@@ -208,6 +213,34 @@ for (const [change, [oldSchema, newSchema, oldInput, newInput]] of Object.entrie
     assert.is(await group.finish(() => submit.put(newInput)), 2)
   })
 }
+
+const hasKnownGuard = ({ expect }: z.output<typeof guardedEntry>) => expect !== guarded.expect
+
+/** New schemas that reject `guarded` without naming its new field. */
+const wholeObjectRules: Record<string, z.ZodType> = {
+  'a rule on the object': guardedEntry.refine(hasKnownGuard),
+  'a rule that blames an old field': guardedEntry.refine(hasKnownGuard, { path: ['key'] }),
+  'a union': z.union([entry.strict(), entry.extend({ expect: z.int() })]),
+  'a rule that throws': guardedEntry.refine((input) => hasKnownGuard(input) || assert.unreachable()),
+}
+
+for (const [rule, newSchema] of Object.entries(wholeObjectRules)) {
+  test(`the old version does not ignore a new field that the new schema rejects: ${rule}`, async () => {
+    await using group = await halfUpgraded(...definePuts(entry, newSchema))
+    const { submit } = group.replica
+    await group.replica.ready()
+
+    assert.match(await describeRejection(submit.put(guarded)), /^VersionTooOld, unapplied/)
+    assert.is(await submit.put(plain), 1)
+  })
+}
+
+test('until the switch, a stricter rule for an old field does not apply', async () => {
+  await using group = await halfUpgraded(...definePuts(entry, z.object({ key: z.string().min(2) })))
+  await group.replica.ready()
+
+  assert.is(await group.replica.submit.put(plain), 1)
+})
 
 test('across a migrate, each version is served only while the group runs it', async () => {
   await using group = await halfUpgraded(older, reshaped)

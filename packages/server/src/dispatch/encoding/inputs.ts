@@ -86,13 +86,19 @@ export function checkInputVersion(
   if (running.input === newest.input || isOversized) return
 
   // Reading restores types such as Date in place, so each version needs its own copy of the body.
-  const parseWith = (operation: AnyOperation) =>
-    catchParseError(
-      () => readInput({ ...request, body: structuredClone(request.body) }, name, operation).parsed,
-    )
+  const readWith = (operation: AnyOperation): Input =>
+    readInput({ ...request, body: structuredClone(request.body) }, name, operation)
 
-  const input = decode(request.codec, request.body)
-  if (!needsNewerSchema(input, parseWith(running), parseWith(newest))) return
+  // Compare with the restored input, because plain JSON has an array of pairs where the results have a Map.
+  let input: unknown
+  const older = catchParseError(() => {
+    const { original, parsed } = readWith(running)
+    input = original
+    return parsed
+  })
+  const newer = catchParseError(() => readWith(newest).parsed)
+
+  if (!needsNewerSchema(input, older, newer)) return
   throw new RequestError(
     503,
     'version-too-old',
