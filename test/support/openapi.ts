@@ -184,7 +184,7 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
 
 function sampleString(schema: Schema, field: string, name: string): string | undefined {
   if (isDuration(schema)) return '1m'
-  if (field === 'cursor') return ['1', '1.a'].find((cursor) => matchesPattern(schema, cursor))
+  if (field === 'cursor') return ['1', '1.a', '1.a.a'].find((cursor) => matchesPattern(schema, cursor))
 
   // Recognize the patterns for an absolute path, a decimal integer and a fixed number of hex digits.
   const { pattern = '', format = '' } = schema

@@ -271,7 +271,7 @@ test('a role with prefixes can use its own names where the rule of the route say
 
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
 const unrestrictedFields = new Set([
-  ...['prefix', 'cursor', 'text', 'seen'].map((name) => `read ${name}`),
+  ...['prefix', 'cursor', 'historyId', 'text', 'seen'].map((name) => `read ${name}`),
   ...['id', 'name', 'owner', 'application', 'value', 'output', 'message'].map((name) => `body.${name}`),
   ...['description', 'tag'].map((name) => `body.spec.${name}`),
   ...['prefix', 'after', 'text'].map((name) => `query.${name}`),

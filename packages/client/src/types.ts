@@ -433,6 +433,7 @@ export interface StoreOperations {
     changes(input: {
       readonly prefix?: string | undefined
       readonly after?: number | undefined
+      readonly historyId?: string | undefined
     }): readonly KeyChange[]
   }
 }
@@ -523,7 +524,11 @@ export interface JobsOperations {
   }
   readonly watches: {
     /** Reports the output of a run as it is written, and then its end. */
-    output(input: { readonly run: number; readonly from?: number | undefined }):
+    output(input: {
+      readonly run: number
+      readonly from?: number | undefined
+      readonly dueMs?: number | undefined
+    }):
       | {
           readonly type: 'output'
           readonly text: string
@@ -1087,6 +1092,8 @@ export interface KeyDeletion {
 export interface KeyPage {
   /** Revision of the store that all pages of this list show. */
   readonly revision: number
+  /** Identifies the history to which the revision belongs. Pass both to the watch `changes`. */
+  readonly historyId: string
   readonly items: readonly KeyValue[]
   /** Selects the next page; `null` on the last one. */
   readonly cursor: string | null

@@ -188,13 +188,13 @@ test('a watch reports a transaction once, even if a stream ends in the middle of
 
   // Responses by request body. The first breaks off within revision 3, so the client must resume after 2.
   const streams: Record<string, string> = {
-    '{"prefix":"","after":1}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
-    '{"prefix":"","after":2}': last,
+    '{"prefix":"","after":1,"historyId":"h"}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
+    '{"prefix":"","after":2,"historyId":"h"}': last,
   }
   await using server = createStandIn(async (request, response) => {
     const stream = streams[await text(request)]
     response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
-    response.end(stream ?? '{"result":{"revision":1,"items":[],"cursor":null}}')
+    response.end(stream ?? '{"result":{"revision":1,"historyId":"h","items":[],"cursor":null}}')
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   await using client = new StoreClient({

@@ -177,14 +177,17 @@ export class JobClient implements AsyncDisposable {
    * Yields the output so far, then each new part, and finally the end of the run. If the node fails, the
    * client continues on another one, or waits until a node responds again.
    *
-   * @throws {ServiceError} `not-found`
+   * @throws {ServiceError} `not-found`, also if the group loses the run in the meantime
    * @throws the signal's reason, when the signal fires
    */
   async *follow(run: number, options: SignalOptions = {}): AsyncGenerator<RunEvent> {
+    // A group that has lost data uses ids again, so each stream checks that it still finds the same run.
+    const { dueMs } = await this.#calls.query('getRun', { run }, options)
+
     // Offset of the next expected character, from which a new stream resumes.
     let from = 0
 
-    for await (const { value } of this.#calls.stream('output', () => ({ run, from }), options)) {
+    for await (const { value } of this.#calls.stream('output', () => ({ run, from, dueMs }), options)) {
       if (value === null) continue
       if (value.type === 'end') {
         yield value

@@ -60,7 +60,7 @@ export class StoreClient implements AsyncDisposable {
    * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the
    * store.
    *
-   * @throws {ServiceError} `compacted` if this revision was compacted before the last page was read
+   * @throws {ServiceError} `compacted` if this revision was compacted or lost before the last page was read
    */
   list(prefix = ''): AsyncGenerator<KeyValue, void> {
     return this.#calls.list('list', { prefix, limit: keysPerPage })
@@ -192,9 +192,9 @@ export class StoreClient implements AsyncDisposable {
    * its node fails, the watch continues on another one without a gap. Once it has started, it waits
    * indefinitely for a node.
    *
-   * If a compaction drops changes that the watch still needs, it starts over by yielding all keys again, plus
-   * a deletion for each key that is gone. A `Map` that follows the changes therefore matches the store at
-   * every `current` event.
+   * If a compaction drops changes that the watch still needs, or the group loses data, the watch starts over
+   * by yielding all keys again, plus a deletion for each key that is gone. A `Map` that follows the changes
+   * therefore matches the store at every `current` event.
    *
    * @throws {ServiceError} `unavailable` if no node responds initially or the client is closed, or
    * `too-many-streams` if no node initially has capacity for another watch

@@ -1,6 +1,7 @@
 // Watches the keys under a prefix. The watch lists the keys at one revision and then follows the changes
 // after it, and both steps can resume at any node. If the store no longer has the revision that the watch
-// needs, the watch starts over with a new list.
+// needs, the watch starts over with a new list. It sends the list's history id along with the revision,
+// because a store that started with all disks empty uses the same revisions for other changes.
 
 import { throwIfAborted } from '../base/abort.ts'
 import type { ServiceCalls } from '../base/calls.ts'
@@ -48,7 +49,9 @@ class KeyWatch {
         }
       } catch (error) {
         throwIfAborted(signal)
-        if (!isRevisionLost(error)) throw error
+
+        const isRevisionLost = error instanceof ServiceError && error.code === 'compacted'
+        if (!isRevisionLost) throw error
       }
     }
   }
@@ -57,11 +60,13 @@ class KeyWatch {
     const prefix = this.#prefix
     const unlistedKeys = new Map(this.#knownKeys)
     let revision = 0
+    let historyId = ''
 
     for await (const page of this.#calls.pages('list', { prefix, limit: keysPerPage }, this.#retry)) {
       // After the first response, the watch waits out any outage.
       this.#retry.untilMs = Number.POSITIVE_INFINITY
       revision = page.revision
+      historyId = page.historyId
 
       for (const { expiresAtMs: _, ...entry } of page.items) {
         unlistedKeys.delete(keyId(entry))
@@ -73,7 +78,7 @@ class KeyWatch {
     for (const name of unlistedKeys.values()) yield { type: 'delete', ...name, revision }
 
     // Each value contains only whole transactions, so a new stream can resume right after the last change.
-    const stream = this.#calls.stream('changes', () => ({ prefix, after: revision }), this.#retry)
+    const stream = this.#calls.stream('changes', () => ({ prefix, after: revision, historyId }), this.#retry)
     for await (const { value } of stream) {
       for (const change of value ?? []) {
         this.#retry.hasStarted = true
@@ -91,13 +96,6 @@ class KeyWatch {
       this.#knownKeys.set(keyId(change), keyBase64 === undefined ? { key } : { key, keyBase64 })
     }
   }
-}
-
-/**
- * A revision is lost if it was compacted, or if it lies in the future because the group lost all its data.
- */
-function isRevisionLost(error: unknown): boolean {
-  return error instanceof ServiceError && (error.code === 'compacted' || error.code === 'future-revision')
 }
 
 /**

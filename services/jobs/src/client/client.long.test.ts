@@ -451,9 +451,11 @@ test('runs are paginated newest first, and a waiting run can be stopped', async 
 // Following runs and changes
 
 test('a client that follows a run learns how much of a long output it has missed', async () => {
-  const server = createStandIn(({ method }, response) => {
+  const server = createStandIn(({ method, url }, response) => {
     // This stand-in has no WebSocket.
     if (method === 'GET') return void response.writeHead(404).end()
+    if (url?.endsWith('/getRun')) return void response.end('{"result":{"dueMs":0}}')
+
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(
       eventText('item', { type: 'output', text: 'abc', end: 3 }) +

@@ -41,9 +41,9 @@ export const summarizeLock = (state: ReadonlyLockState, name: string): LockInfo 
 let cache = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
 
 /** Returns the detailed view of a lock, even if it is unused. */
-export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
+export function showLock(state: ReadonlyLockState, name: string, historyId: string): TaggedLock {
   // Clients can ask for any number of unused names, so these must not fill the cache.
-  if (!state.locks.has(name)) return buildTaggedLock(state, name)
+  if (!state.locks.has(name)) return buildTaggedLock(state, name, historyId)
 
   let views = cache.get(state)
   if (views === undefined) {
@@ -53,17 +53,21 @@ export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
     cache = new WeakMap([[state, views]])
   }
 
-  const view = views.get(name) ?? buildTaggedLock(state, name)
+  const view = views.get(name) ?? buildTaggedLock(state, name, historyId)
   views.set(name, view)
   return view
 }
 
-/** Returns a lock's tag, which changes whenever the lock does. */
-export const readTag = (state: ReadonlyLockState, name: string): string => `${lockOf(state, name).revision}`
+/**
+ * Returns a lock's tag, which changes whenever the lock does. It includes `replica.history.id`, because a group
+ * that has lost data uses the lock's revisions again.
+ */
+export const readTag = (state: ReadonlyLockState, name: string, historyId: string): string =>
+  `${lockOf(state, name).revision}.${historyId}`
 
 /** The result is frozen so that all calls that return it can share one JSON encoding. */
-const buildTaggedLock = (state: ReadonlyLockState, name: string): TaggedLock =>
-  Object.freeze({ ...buildLockInfo(state, name, detailItemsMax), tag: readTag(state, name) })
+const buildTaggedLock = (state: ReadonlyLockState, name: string, historyId: string): TaggedLock =>
+  Object.freeze({ ...buildLockInfo(state, name, detailItemsMax), tag: readTag(state, name, historyId) })
 
 function buildLockInfo(state: ReadonlyLockState, name: string, limit: number): LockInfo {
   const lock = lockOf(state, name)

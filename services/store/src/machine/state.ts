@@ -204,7 +204,7 @@ export type StoreState = ReadonlyState<State>
 export const rejections = [
   /** A key, a value or a number is not valid. */
   'bad-request',
-  /** The revision was compacted. Start the list or the watch over. */
+  /** The revision was compacted, or belongs to an earlier history. Start the list or the watch over. */
   'compacted',
   /** The revision does not exist yet. */
   'future-revision',

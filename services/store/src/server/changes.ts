@@ -13,10 +13,16 @@ import { encodeKey, type KeyRange, keyAfter, reject, type StoreState } from '../
 import { showName, showValue } from './encoding.ts'
 import { KeyScope } from './key-scope.ts'
 import type { KeyValueStore } from './key-value-store.ts'
-import { type KeySelection, scanKeys } from './pages.ts'
+import { checkHistoryId, type KeySelection, scanKeys } from './pages.ts'
 import type { Watch, Watches } from './watches.ts'
 
 type Item = readonly KeyChange[]
+
+interface ChangesInput {
+  readonly prefix: string
+  readonly after?: number | undefined
+  readonly historyId?: string | undefined
+}
 
 interface CachedItem {
   readonly events: readonly Version[]
@@ -35,12 +41,15 @@ const lastItems = new WeakMap<Watches, CachedItem>()
 
 /** Opens the stream. It closes if a compaction overtakes it, in which case the client starts over. */
 export async function openChanges(
-  { prefix, after }: { readonly prefix: string; readonly after?: number | undefined },
+  { prefix, after, historyId }: ChangesInput,
   call: WatchCall<typeof store, KeyValueStore>,
 ): Promise<Feed<readonly KeyChange[]>> {
   // This read also acts as a barrier. Without it, a client that fails over from another node could receive
   // values older than those it has already seen.
-  await call.read((state) => checkResumable(state, after))
+  await call.read((state) => {
+    if (historyId !== undefined) checkHistoryId(call.node.replica, historyId)
+    checkResumable(state, after)
+  })
 
   const ranges = new KeyScope(call.identity).narrow(encodeKey(prefix))
   const feed = new ChangeFeed(call.context.watches, ranges, after, () => queueMicrotask(call.wake))

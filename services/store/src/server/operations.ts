@@ -8,7 +8,7 @@ import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
 import { cliName, hasShare, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
-import { checkCompaction, checkRevision } from '../machine/compaction.ts'
+import { checkCompaction } from '../machine/compaction.ts'
 import { checkPart, type ImportInput } from '../machine/import.ts'
 import type { store } from '../machine/machine.ts'
 import { requestBytesLimit } from '../machine/settings.ts'
@@ -22,12 +22,12 @@ import { KeyScope, toCaller } from './key-scope.ts'
 import { checkValueSize, type KeyValueStore, type StoreNode } from './key-value-store.ts'
 import {
   findEntry,
+  findListStart,
   folderCursor,
   historyCursor,
   listCursor,
   listHistory,
   listKeys,
-  parseListCursor,
 } from './pages.ts'
 import {
   expiresAtMs,
@@ -241,15 +241,17 @@ export const queries = {
     result: keyPage,
     async run(input, call) {
       const ranges = new KeyScope(call.identity).narrow(encodeKey(input.prefix))
-      let { revision, first } = parseListCursor(input.cursor)
+      const { replica } = call.node
+      let revision = 0
+      let historyId = ''
 
       const page = await call.page(input, (state) => {
-        // The first page fixes the revision, and the cursor carries it to all later pages.
-        if (revision === 0) revision = state.revision
-        checkRevision(state, revision)
-        return listKeys(call.node.replica, state, { ranges, revision, first })
+        const start = findListStart(replica, state, input.cursor)
+        revision = start.revision
+        historyId = replica.history.id
+        return listKeys(replica, state, { ranges, ...start }, historyId)
       })
-      return { revision, ...page }
+      return { revision, historyId, ...page }
     },
   }),
 
@@ -272,7 +274,8 @@ export const queries = {
     names: keyFromInput,
     input: strict({ key, ...pageFields, cursor: historyCursor }),
     result: pageOf(keyRevision),
-    run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),
+    run: (input, call) =>
+      call.page(input, (state) => listHistory(call.node.replica, state, encodeKey(input.key), input.cursor)),
   }),
 
   checkRoom: define.query({
@@ -318,6 +321,12 @@ export const watches = {
       after: revision
         .optional()
         .describe('Reports only the changes after this revision, without the current keys'),
+      historyId: z
+        .string()
+        .optional()
+        .describe(
+          'The `historyId` of a list. If the store now has another one, the watch fails with `compacted`',
+        ),
     }).prefault({}),
     result: z.array(keyChange),
     open: openChanges,

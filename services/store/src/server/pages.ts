@@ -1,10 +1,14 @@
 // Produces the entries of paginated responses: lists of keys, and the history of one key. A node keeps no
 // state between pages, so each entry comes with a cursor that holds everything needed to resume after it. An
 // `undefined` entry stands for a row that was skipped.
+//
+// A revision has a meaning only within one history, as identified by `replica.history.id`, because revisions
+// start again when a group starts with all disks empty. A cursor with a revision therefore also has that id.
 
 import type { KeyRevision, KeyValue } from '@quorate/client'
 import { type PageEntry, pageFields } from '@quorate/server'
 import type { z } from 'zod'
+import { checkRevision } from '../machine/compaction.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { readHistory, type KeyValue as StoredKey, scan } from '../machine/reads.ts'
 import { readKey } from '../machine/single-keys.ts'
@@ -16,6 +20,7 @@ import {
   leaseKey,
   leaseTimer,
   positionAt,
+  reject,
   type StoreState,
 } from '../machine/state.ts'
 import { cursorToKey, keyToCursor, showName, showValue } from './encoding.ts'
@@ -27,14 +32,14 @@ export interface KeySelection {
   readonly first: Key
 }
 
-/** `REVISION.KEY`: the revision of the list, and the last key of the previous page in base64url. */
-export const listCursor = cursorSchema(/^[1-9]\d{0,15}\.[\w-]+$/)
+/** `REVISION.HISTORY.KEY`: the list's revision and history id, and the previous page's last key in base64url. */
+export const listCursor = cursorSchema(/^[1-9]\d{0,15}\.\w+\.[\w-]+$/)
 
 /** The key at which the page starts, in base64url. */
 export const folderCursor = cursorSchema(/^[\w-]+$/)
 
-/** The revision of the last change on the previous page. */
-export const historyCursor = cursorSchema(/^[1-9]\d{0,15}$/)
+/** `REVISION.HISTORY`: the revision of the last change on the previous page, and its history id. */
+export const historyCursor = cursorSchema(/^[1-9]\d{0,15}\.\w+$/)
 
 function cursorSchema(pattern: RegExp): z.ZodOptional<z.ZodString> {
   return pageFields.cursor
@@ -44,11 +49,37 @@ function cursorSchema(pattern: RegExp): z.ZodOptional<z.ZodString> {
     .describe(`${pageFields.cursor.description}`)
 }
 
-/** Returns where a list resumes. Without a cursor, the revision is 0, and the caller has to choose one. */
-export function parseListCursor(cursor: string | undefined): Omit<KeySelection, 'ranges'> {
-  if (cursor === undefined) return { revision: 0, first: keyAfter('') }
+/**
+ * Checks that a client's revision comes from the current history.
+ *
+ * @throws {Rejection} `compacted`, because the client must start over just as after a compaction
+ */
+export function checkHistoryId({ history }: StoreReplica, historyId: string): void {
+  if (historyId === history.id) return
 
-  const [revision, lastKey = ''] = cursor.split('.')
+  reject(
+    'compacted',
+    'The revision belongs to an earlier history of the store, which has since been recovered, restored or ' +
+      'started with empty disks. Start over',
+  )
+}
+
+/**
+ * Returns where a list starts. The first page fixes the revision, and the cursor carries it to all later pages.
+ *
+ * @throws {Rejection} `compacted`, `future-revision`
+ */
+export function findListStart(
+  replica: StoreReplica,
+  state: StoreState,
+  cursor: string | undefined,
+): Omit<KeySelection, 'ranges'> {
+  if (cursor === undefined) return { revision: state.revision, first: keyAfter('') }
+
+  const [revision, historyId = '', lastKey = ''] = cursor.split('.')
+  checkHistoryId(replica, historyId)
+  checkRevision(state, Number(revision))
+
   return { revision: Number(revision), first: keyAfter(cursorToKey(lastKey)) }
 }
 
@@ -67,6 +98,7 @@ export function* listKeys(
   replica: StoreReplica,
   state: StoreState,
   selection: KeySelection,
+  historyId: string,
 ): Iterable<PageEntry<KeyValue>> {
   for (const stored of scanKeys(state, selection)) {
     if (stored === undefined) {
@@ -74,19 +106,26 @@ export function* listKeys(
       continue
     }
 
-    const cursor = `${selection.revision}.${keyToCursor(stored.key)}`
+    const cursor = `${selection.revision}.${historyId}.${keyToCursor(stored.key)}`
     yield [cursor, toKeyValue(replica, state, stored)]
   }
 }
 
-/** Yields the changes of a key, newest first. */
+/**
+ * Yields the changes of a key, newest first.
+ *
+ * @throws {Rejection} `compacted`
+ */
 export function* listHistory(
+  replica: StoreReplica,
   state: StoreState,
   key: Key,
   cursor: string | undefined,
 ): Iterable<PageEntry<KeyRevision>> {
-  let lastListedRevision = cursor === undefined ? Number.POSITIVE_INFINITY : Number(cursor)
+  const [cursorRevision, historyId = replica.history.id] = cursor?.split('.') ?? []
+  checkHistoryId(replica, historyId)
 
+  let lastListedRevision = cursorRevision === undefined ? Number.POSITIVE_INFINITY : Number(cursorRevision)
   for (const { modRevision: revision, value, version, timeMs, by } of readHistory(state, key)) {
     // This skips the earlier pages. It also skips the first of two changes in one transaction, because only
     // the second was ever visible.
@@ -96,7 +135,7 @@ export function* listHistory(
     }
 
     const content = value === null ? { value } : showValue(value)
-    yield [`${revision}`, { revision, ...content, created: version === 1, timeMs, by }]
+    yield [`${revision}.${historyId}`, { revision, ...content, created: version === 1, timeMs, by }]
     lastListedRevision = revision
   }
 }

@@ -151,6 +151,9 @@ export const keyValue = z
 export const keyPage = z
   .object({
     revision: z.number().describe('Revision of the store that all pages of this list show'),
+    historyId: z
+      .string()
+      .describe('Identifies the history to which the revision belongs. Pass both to the watch `changes`'),
     ...pageOf(keyValue).shape,
   })
   .meta({ title: 'KeyPage', description: 'A part of a list of keys' })

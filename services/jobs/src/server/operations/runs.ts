@@ -99,10 +99,26 @@ export const runWatches = {
     summary: 'Reports the output of a run as it is written, and then its end',
     role: 'reader',
     names: 'scoped',
-    input: outputInput,
+    input: strict({
+      ...outputInput.shape,
+      dueMs: z
+        .number()
+        .optional()
+        .describe(
+          'Fails unless the run has this `dueMs`. A group that has lost data uses the ids of runs again',
+        ),
+    }),
     result: progress,
-    async open({ run: id, from }, call) {
+    async open({ run: id, from, dueMs }, call) {
       const run = await call.read((state) => requireRun(state, id, call.identity))
+      if (dueMs !== undefined && dueMs !== run.dueMs) {
+        throw new RequestError(
+          404,
+          'not-found',
+          `The group has lost run ${id}, and another run now has its id`,
+        )
+      }
+
       return followRun(run, from)
     },
   }),

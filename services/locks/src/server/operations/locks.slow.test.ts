@@ -251,7 +251,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
 test('clients that wait for the same change share one frozen response', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'shared text')
 
-  const show = () => showLock(nodes.replica().state, 'shared text')
+  const show = () => showLock(nodes.replica().state, 'shared text', nodes.replica().history.id)
   is(show(), show())
   ok(Object.isFrozen(show()))
 })

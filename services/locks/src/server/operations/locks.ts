@@ -38,15 +38,16 @@ export const lockQueries = {
       .extend({ tag: z.string().describe('Changes with each change of the lock') })
       .meta({ title: 'TaggedLock', description: 'A lock that is shown alone' }),
     async run({ lock, seen }, call) {
-      const current = await call.read((state) => showLock(state, lock))
+      const { history } = call.node.replica
+      const current = await call.read((state) => showLock(state, lock, history.id))
       if (current.tag !== seen) return current
 
       // The client has already seen this version, so long-poll for the next one.
       await call.until(
-        (state) => readTag(state, lock),
+        (state) => readTag(state, lock, history.id),
         (tag) => tag !== seen,
       )
-      return showLock(call.node.state, lock)
+      return showLock(call.node.state, lock, history.id)
     },
   }),
 
