@@ -3,6 +3,7 @@
 
 import { freeze } from 'immer'
 import { decode } from './decode.ts'
+import { tag } from './format.ts'
 
 /** Shorter values are decoded immediately, because packing them would save nothing. */
 export const packedBytesMin = 32
@@ -28,6 +29,11 @@ export class PackedValue {
   get bytes(): Uint8Array | null {
     if (this.#end === unpacked) return null
     return (this.#content as Uint8Array).subarray(this.#start, this.#end)
+  }
+
+  /** False if the value certainly has no Date. Finding out does not decode it. */
+  get mayContainDate(): boolean {
+    return this.bytes?.includes(tag.date) ?? true
   }
 
   /** Replaces the bytes with the frozen value, and returns it. Every call returns the same object. */

@@ -18,6 +18,9 @@ type Explain = (call: string, hint: string) => string
 const explainForMachine: Explain = (call, hint) =>
   `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ${hint}`
 
+/** True within `runMachine`. */
+let isMachineRunning = false
+
 /** True within `runGuarded`. */
 let isRunning = false
 
@@ -30,6 +33,25 @@ let firstViolation: QuorateError | null = null
 let explainViolation = explainForMachine
 let globalTraps: readonly Trap[] | null = null
 let hasModuleTraps = false
+
+/**
+ * Runs code that changes a replicated state, under the guard if the group has it on. Unlike a reader, which
+ * may also run under the guard, such code must behave the same on every replica.
+ */
+export function runMachine<T>(guard: boolean, run: () => T): T {
+  const wasInMachine = isMachineRunning
+  isMachineRunning = true
+
+  try {
+    return guard ? runGuarded(run) : run()
+  } finally {
+    isMachineRunning = wasInMachine
+  }
+}
+
+export function isInMachine(): boolean {
+  return isMachineRunning
+}
 
 /**
  * Runs a function under the guard. A nested call simply runs under the outer call's guard.

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert'
 import { original } from 'immer'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,6 +9,8 @@ import type { Context } from '../define/reducer-context.ts'
 import { commands, incarnation, process as member, type Submitted, view } from '../machine.test-support.ts'
 import { explain } from '../run/machine-failure.ts'
 import { type Applied, ReplicatedState } from '../state/replicated-state.ts'
+import { Table } from '../tables/table.ts'
+import { runGuarded } from './guard.ts'
 
 const createInitialState = () => ({
   bytes: new Uint8Array([1, 2, 3]),
@@ -164,6 +167,164 @@ test('onMembership cannot change the list of members', () => {
     /^onMembership: .*may change the draft/,
   )
   assert.is(replicated.members.length, 2)
+})
+
+// Dates that readers can reach
+
+/** A snapshot leaves a long row encoded until it is read. */
+const createDates = () => ({ short: new Date(7), long: { padding: 'x'.repeat(100), at: [new Date(7)] } })
+
+const calendarDefinition = {
+  name: 'calendar',
+  initial: () => ({
+    initial: createDates(),
+    written: createDates(),
+    shortRows: new Table([['initial', createDates().short]]),
+    longRows: new Table([['initial', createDates().long]]),
+  }),
+}
+
+type Calendar = ReturnType<typeof calendarDefinition.initial>
+
+const listDates = ({ initial, written, shortRows, longRows }: StateOf<typeof calendar>): Date[] => [
+  ...[initial, written].flatMap(({ short, long }) => [short, ...long.at]),
+  ...[...shortRows].map(([, date]) => date),
+  ...[...longRows].flatMap(([, { at }]) => at),
+]
+
+const dateCount = 8
+
+const calendar = defineMachine({
+  ...calendarDefinition,
+  version: 1,
+  reducers: {
+    fill(state) {
+      state.written = createDates()
+      state.shortRows.set('written', createDates().short)
+      state.longRows.set('written', createDates().long)
+    },
+    move(state, position: number) {
+      listDates(state as Calendar)[position]?.setTime(9)
+    },
+    echo(state, input: Date, context) {
+      state.shortRows.set('input', input)
+      input.setTime(8)
+      context.emit([input, state.initial.short])
+      return [input, state.initial.short]
+    },
+    storeFrozen(state) {
+      state.written.short = Object.freeze(new Date(7))
+    },
+  },
+})
+
+/** Each way in which a replica can get its state, for a group whose guard ends up as `guard`. */
+function createCalendars(guard: boolean) {
+  const fill = (guardAtFirst: boolean) => {
+    const replicated = new ReplicatedState(calendar, { guard: guardAtFirst })
+    replicated.apply(1, view({ participants: [member(1)], guard: guardAtFirst }), incarnation(1))
+    replicated.apply(2, commands([['fill']]), incarnation(1))
+    return replicated
+  }
+  const restore = (source: ReturnType<typeof fill>) => {
+    const replicated = new ReplicatedState(calendar, { guard: !guard })
+    replicated.restore(source.snapshot())
+    return replicated
+  }
+  const startEpoch = (replicated: ReturnType<typeof fill>) => {
+    replicated.apply(3, view({ participants: [member(1)], guard }), incarnation(1))
+    return replicated
+  }
+
+  return Object.entries({
+    'from the log': startEpoch(fill(guard)),
+    'from a snapshot': restore(startEpoch(fill(guard))),
+    'from the log, before the guard changed': startEpoch(fill(!guard)),
+    'from a snapshot, before the guard changed': startEpoch(restore(fill(!guard))),
+  })
+}
+
+const setters = Object.getOwnPropertyNames(Date.prototype).filter((name) =>
+  name.startsWith('set'),
+) as 'setTime'[]
+
+test('under the guard, every setter of every Date in the state throws for a reader', () => {
+  for (const [origin, { state }] of createCalendars(true)) {
+    const dates = listDates(state)
+
+    for (const date of dates) {
+      for (const setter of setters) assert.throws(() => date[setter](1), /A Date of the state/, origin)
+
+      // A service runs its watches under the guard, but they are readers, too.
+      assert.throws(() => runGuarded(() => date.setUTCDate(2)), /A Date of the state/, origin)
+    }
+    deepStrictEqual(dates, Array(dateCount).fill(new Date(7)))
+  }
+})
+
+test("only the epoch's guard decides whether a reducer's write to a Date fails", () => {
+  for (const guard of [true, false]) {
+    for (let position = 0; position < dateCount; position++) {
+      for (const [origin, replicated] of createCalendars(guard)) {
+        const { failures } = replicated.apply(4, commands([['move', position]], { first: 2 }), incarnation(1))
+
+        const timeMs = listDates(replicated.state)[position]?.getTime()
+        assert.equal([failures.length, timeMs], guard ? [1, 7] : [0, 9], `${origin}, Date ${position}`)
+      }
+    }
+  }
+})
+
+test('a write to a frozen Date fails whether or not the replica has restored it, which unfreezes it', () => {
+  for (const [origin, replicated] of createCalendars(true)) {
+    replicated.apply(4, commands([['storeFrozen']], { first: 2 }), incarnation(1))
+    const restored = new ReplicatedState(calendar)
+    restored.restore(replicated.snapshot())
+
+    for (const replica of [replicated, restored]) {
+      const position = listDates(replica.state).indexOf(replica.state.written.short)
+      const applied = replica.apply(5, commands([['move', position]], { first: 3 }), incarnation(1))
+
+      assert.match(formatFailures(applied), /A Date of the state/, origin)
+    }
+  }
+})
+
+test('dates in inputs, results and events stay writable', () => {
+  for (const [, replicated] of createCalendars(true)) {
+    const echo = commands([['echo', new Date(7)]], { first: 2 })
+    const { outcomes, events } = replicated.apply(4, echo, incarnation(1))
+    const dates = [(outcomes[0] as { result: Date[] }).result, ...events].flat() as Date[]
+
+    assert.equal(
+      dates.map((date) => date.setTime(9)),
+      [9, 9, 9, 9],
+    )
+    assert.ok(listDates(replicated.state).every((date) => date.getTime() === 7))
+  }
+})
+
+test('under the guard, a migration that writes to a Date fails, and leaves the old state as it was', () => {
+  for (let position = 0; position < dateCount; position++) {
+    const successor = defineMachine({
+      ...calendarDefinition,
+      version: 2,
+      previous: calendar,
+      migrate(old) {
+        listDates(old)[position]?.setTime(9)
+        return calendarDefinition.initial()
+      },
+      reducers: {},
+    })
+
+    for (const [origin, source] of createCalendars(true)) {
+      const replicated = new ReplicatedState(successor)
+      replicated.restore(source.snapshot())
+
+      assert.match(`${replicated.tryMigration().failure?.error}`, /A Date of the state/, origin)
+      assert.equal(replicated.snapshot(), source.snapshot())
+    }
+  }
 })
 
 test.run()

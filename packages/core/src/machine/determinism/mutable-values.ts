@@ -10,10 +10,16 @@
 //   freely.
 // - From a table, which calls `backUpMutables` on the values that it returns.
 //
-// The check misses objects that a reducer obtains through immer's `original()`. It also misses a Date that
-// was frozen before it entered the state, because the getter cannot be added to it.
+// The check misses a byte array that a reducer obtains through immer's `original()`.
+//
+// A reader must not modify a mutable either, because it would change the state of only its own replica. We
+// cannot tell when a reader has finished, so each Date of the state gets its own setters, which throw unless
+// the machine is running. They never throw for the machine, because they stay when the guard is turned off,
+// whereas a replica that restores a snapshot at that point does not get them. Byte arrays have no such
+// protection, because an assignment to an index cannot be intercepted.
 
 import { immerable } from 'immer'
+import { isInMachine } from './guard.ts'
 
 type Mutable = Date | Uint8Array
 
@@ -31,27 +37,77 @@ const backUpOnAccess: PropertyDescriptor = {
 }
 
 /**
+ * The frozen mutables of all states. They cannot get the getter, so we back them up before every reducer.
+ * Ignoring them would let replicas diverge, because a snapshot restores them unfrozen.
+ */
+const frozenMutables = new Set<WeakRef<Mutable>>()
+
+/** The mutables that `registerMutables` has seen. */
+const registered = new WeakSet<Mutable>()
+
+type SetterName = Extract<keyof Date, `set${string}`>
+
+const setterNames = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith('set'))
+
+/** They are not enumerable, so that a protected Date still equals an ordinary one. */
+const protectedSetters: PropertyDescriptorMap = Object.fromEntries(
+  setterNames.map((name) => [name, { value: createProtectedSetter(name as SetterName), configurable: true }]),
+)
+
+function createProtectedSetter(name: SetterName) {
+  return function (this: Date, ...args: unknown[]): number {
+    if (!isInMachine()) {
+      throw new TypeError(
+        `A Date of the state is read-only, because ${name} would change the state of this replica alone. ` +
+          'Modify a copy instead: new Date(date)',
+      )
+    }
+
+    // A migration gets the old state without a draft, so nothing else has backed up this Date.
+    backUpMutables(this)
+    return Reflect.apply(Date.prototype[name], this, args)
+  }
+}
+
+/**
  * Marks the mutables in `value` as belonging to a state, so that they are backed up when a draft hands them
- * out.
+ * out, and protects its dates from readers. It does not look into tables.
  */
 export function registerMutables(value: unknown): void {
-  if (typeof value !== 'object' || value === null) return
+  forEachMutable(value, (mutable) => {
+    if (registered.has(mutable)) return
+    registered.add(mutable)
 
-  if (isMutable(value)) {
-    Reflect.defineProperty(value, immerable, backUpOnAccess)
-  } else {
-    for (const child of contentsOf(value)) registerMutables(child)
-  }
+    const hasGetter = Reflect.defineProperty(mutable, immerable, backUpOnAccess)
+    if (!hasGetter) frozenMutables.add(new WeakRef(mutable))
+
+    protectDates(mutable)
+  })
+}
+
+/** Protects the dates in `value` from readers, except for frozen ones. */
+export function protectDates(value: unknown): void {
+  forEachMutable(value, (mutable) => {
+    const canProtect = mutable instanceof Date && Object.isExtensible(mutable)
+    if (canProtect) Object.defineProperties(mutable, protectedSetters)
+  })
 }
 
 /** Must be called before a reducer receives `value` from the state. Does nothing outside `forbidWrites`. */
 export function backUpMutables(value: unknown): void {
-  if (activeBackups === null || typeof value !== 'object' || value === null) return
+  const backups = activeBackups
+  if (backups === null) return
 
-  if (isMutable(value)) {
-    if (!activeBackups.has(value)) activeBackups.set(value, clone(value))
-  } else {
-    for (const child of contentsOf(value)) backUpMutables(child)
+  forEachMutable(value, (mutable) => {
+    if (!backups.has(mutable)) backups.set(mutable, clone(mutable))
+  })
+}
+
+function backUpFrozenMutables(): void {
+  for (const reference of frozenMutables) {
+    const mutable = reference.deref()
+    if (mutable === undefined) frozenMutables.delete(reference)
+    else backUpMutables(mutable)
   }
 }
 
@@ -59,6 +115,7 @@ export function backUpMutables(value: unknown): void {
 export function forbidWrites<T>(reducer: () => T): T {
   const backups = new Map<Mutable, Mutable>()
   activeBackups = backups
+  backUpFrozenMutables()
 
   try {
     return reducer()
@@ -89,6 +146,16 @@ function explainWrite(value: Mutable): string {
     `A ${type} of the state was written into, which cannot be undone when a command is ` +
     `rejected or run again. Put a new one in its place: ${hint}`
   )
+}
+
+function forEachMutable(value: unknown, visit: (mutable: Mutable) => void): void {
+  if (typeof value !== 'object' || value === null) return
+
+  if (isMutable(value)) {
+    visit(value)
+  } else {
+    for (const child of contentsOf(value)) forEachMutable(child, visit)
+  }
 }
 
 function isMutable(value: object): value is Mutable {

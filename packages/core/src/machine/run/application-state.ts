@@ -168,6 +168,7 @@ export class ApplicationState {
    */
   startGuard(): void {
     registerMutables(this.#state)
+    for (const tree of this.#trees) tree.protectAllDates()
   }
 
   /** Fills this empty state by migrating the previous version's state, as readers see it. */
@@ -402,7 +403,7 @@ export class ApplicationState {
     checkIsState(state)
     this.#state = freeze(state as object, true)
     this.#trees = this.#tables.listTrees(this.#state)
-    if (isGuarded()) registerMutables(this.#state)
+    if (isGuarded()) this.startGuard()
   }
 }
 

@@ -26,7 +26,7 @@ import { encode } from '../data/encode.ts'
 import type { Machine } from '../define/machine.ts'
 import type { ResetSetting } from '../define/settings/schema.ts'
 import { callInitial, findVersion } from '../define/versions.ts'
-import { runGuarded } from '../determinism/guard.ts'
+import { runMachine } from '../determinism/guard.ts'
 import type { Effects } from '../effects/effects.ts'
 import type { HistoryLog } from '../history/history-log.ts'
 import type { ApplicationState, ReadableApplication } from '../run/application-state.ts'
@@ -116,7 +116,7 @@ export class ReplicatedState<State = unknown> {
     this.#group = emptyGroupState(guard)
     this.#application = machine.open()
 
-    callInitial(machine, () => runGuardedIf(guard, () => this.#application.begin(machine)))
+    callInitial(machine, () => runMachine(guard, () => this.#application.begin(machine)))
     this.#application.finalize()
     history?.restart(this)
   }
@@ -327,7 +327,7 @@ export class ReplicatedState<State = unknown> {
     const { group, application } = restoreGroupState(this.#machine, decoder.finish())
     const machine = findVersion(this.#machine, group.versions.machine)
 
-    runGuardedIf(group.guard, () => this.#application.restore(application, machine))
+    runMachine(group.guard, () => this.#application.restore(application, machine))
     this.#application.finalize()
 
     this.#group = group
@@ -449,7 +449,7 @@ export class ReplicatedState<State = unknown> {
   *#runAtomically<T>(context: EntryContext, guard: boolean, steps: Steps<T>): Steps<T> {
     try {
       for (;;) {
-        const step = runGuardedIf(guard, () => steps.next())
+        const step = runMachine(guard, () => steps.next())
         if (step.done) return step.value
 
         context.endCall()
@@ -495,10 +495,6 @@ export class ReplicatedState<State = unknown> {
 /** Returns whether the determinism guard is on when no option says otherwise. */
 export function guardByDefault(): boolean {
   return process.env['NODE_ENV'] !== 'production'
-}
-
-function runGuardedIf<T>(guard: boolean, run: () => T): T {
-  return guard ? runGuarded(run) : run()
 }
 
 function encodeToEnd(encoder: ChunkEncoder): Uint8Array {

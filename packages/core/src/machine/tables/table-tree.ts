@@ -9,6 +9,8 @@ import { PackedValue } from '../data/packed-value.ts'
 import { rowBytes } from '../data/size.ts'
 import { BTree, compareKeys, countBelow, diffTrees } from '../data/sorted-tree.ts'
 import { Walk, walkAll } from '../data/walk.ts'
+import { isGuarded } from '../determinism/guard.ts'
+import { protectDates } from '../determinism/mutable-values.ts'
 import { EntryHash } from './entry-hash.ts'
 import {
   emptyIndexes,
@@ -201,6 +203,15 @@ export class TableTree {
 
     this.#store(key, value)
     if (move !== null) this.#indexes?.move(move)
+    if (isGuarded()) protectDates(value)
+  }
+
+  /** Protects the dates in all values from readers. Under the guard, `set` does this for each new value. */
+  protectAllDates(): void {
+    for (const [, stored] of this.#tree.entries(undefined, [])) {
+      const canStayPacked = stored instanceof PackedValue && !stored.mayContainDate
+      if (!canStayPacked) protectDates(fromStored(stored))
+    }
   }
 
   /** Returns whether the key existed. */
