@@ -23,6 +23,7 @@ import type { Metadata } from './calls/metadata.ts'
 import type { Term } from './effects/leadership.ts'
 import { createRegistrations, type EffectHandlers, type PerformOptions } from './effects/perform-options.ts'
 import { ReplicaInternals } from './internals.ts'
+import { copyReport } from './reports/copy-report.ts'
 import type { ReplicaEventMap, ReplicaEventName } from './reports/events.ts'
 import type { EmittedStream } from './reports/machine-events.ts'
 import { collectStatus, type ReplicaStatus } from './reports/status.ts'
@@ -214,7 +215,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    */
   timesOf(timer: string): readonly number[] {
-    return this.#runtime.loop.replicated.timesOf(this.#view.prefix + timer)
+    return [...this.#runtime.loop.replicated.timesOf(this.#view.prefix + timer)]
   }
 
   /** The time of day minus cluster time, in milliseconds. Subtract it from `timesOf` to get cluster time. */
@@ -234,7 +235,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /** This replica's current knowledge of itself and its group. It is computed on every access. */
   get status(): ReplicaStatus {
-    return collectStatus(this.#runtime)
+    return copyReport(collectStatus(this.#runtime))
   }
 
   /**

@@ -171,7 +171,7 @@ export class HistoryLog {
       state,
       version: versions.machine,
       calls: this.#pendingCalls,
-      events,
+      events: Object.freeze(events),
       bytes,
     })
 

@@ -2,6 +2,7 @@
 // compare-and-swap (machine/state/metadata.ts). This file adds the parsing, and retries an update that
 // conflicts with another.
 
+import { freeze } from 'immer'
 import { badOption, QuorateError, Rejection } from '../../errors.ts'
 import { frozenCopy } from '../../machine/data/frozen-copy.ts'
 import { type MetadataChange, metadataConflict, metadataLengthMax } from '../../machine/state/metadata.ts'
@@ -106,7 +107,7 @@ export class Metadata {
       records.set(key, isUnchanged ? this.#cachedRecords.get(key) : frozenCopy(JSON.parse(json), key))
     }
 
-    this.#cachedRecords = records
+    this.#cachedRecords = freeze(records)
     this.#cachedJson = encoded
   }
 }
