@@ -21,9 +21,19 @@ export async function readAt(file: FileHandle, offset: number, length: number): 
   return buffer.subarray(0, filled)
 }
 
+/** Writes all of `bytes` starting at `offset`, which can take several system calls. */
+export async function writeAt(file: FileHandle, offset: number, bytes: Uint8Array): Promise<void> {
+  let written = 0
+
+  while (written < bytes.length) {
+    const { bytesWritten } = await file.write(bytes, written, bytes.length - written, offset + written)
+    written += bytesWritten
+  }
+}
+
 /**
- * Flushes a file to disk, even if another process wrote it. Syncing a folder makes the creation, renaming and
- * deletion of its files durable.
+ * Flushes a file to disk, even if another process wrote it, but except for writes that have already failed.
+ * Syncing a folder makes the creation, renaming and deletion of its files durable.
  */
 export async function syncPath(path: string): Promise<void> {
   await using file = await open(path, 'r')

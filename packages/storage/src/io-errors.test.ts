@@ -136,6 +136,22 @@ test('a segment counts only once towards diskBytesMax if it is prepared again af
   await storage.close()
 })
 
+test('opening deletes unfinished files before it writes, because on a full btrfs even an overwrite needs room', async ({
+  folder: { path },
+}) => {
+  const storage = await openStorage({ path })
+  await written(storage, { owner, record: record(1) })
+  await written(storage, { chunk: { offset: 0, bytes: new Uint8Array(1000) } })
+  await storage.close()
+
+  successesLeft.set('write', 0)
+  const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
+  successesLeft.clear()
+
+  assert.match(String(error), /cannot be opened: an input\/output error/)
+  assert.equal(fs.readdirSync(`${path}/storage`).sort(), ['0000000002.log', 'format.json'])
+})
+
 test('the lock is released even if its socket cannot be deleted, as on a file system that became read-only', async ({
   folder: { path },
 }) => {

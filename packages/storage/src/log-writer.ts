@@ -10,7 +10,7 @@
 import { closeSync, constants, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { privateFileMode, syncPath } from './disk.ts'
+import { privateFileMode, syncPath, writeAt } from './disk.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { DirectoryGoneError } from './errors.ts'
 import { segmentName, spareName } from './format.ts'
@@ -110,12 +110,7 @@ export class LogWriter {
     segment.fileBytes += growthBytes
 
     // The file was opened with O_DSYNC, so no separate sync is needed.
-    let offset = 0
-    while (offset < sectors.length) {
-      const position = segment.usedBytes + offset
-      const { bytesWritten } = await segment.file.write(sectors, offset, sectors.length - offset, position)
-      offset += bytesWritten
-    }
+    await writeAt(segment.file, segment.usedBytes, sectors)
 
     this.#lastBatch += 1
     segment.usedBytes += sectors.length
@@ -212,6 +207,22 @@ export class LogWriter {
   }
 }
 
+/**
+ * Writes the last recovered batch again, and resolves once it is durable.
+ *
+ * If the disk rejected that batch, Linux still serves it from the page cache but considers those pages clean,
+ * so that no sync would store it. Earlier batches cannot be in this state, because nothing is appended after a
+ * failed write, or before this function has succeeded. If the batch was on disk after all, each sector gets
+ * the bytes that it already has, so neither a torn write nor another failure can do harm.
+ */
+export async function rewriteLastBatch(folder: string, recovered: Recovered): Promise<void> {
+  const { segments, lastBatch, lastBatchContent, lastSegmentBytes } = recovered
+  const sectors = encodeSectors(lastBatch, [lastBatchContent])
+
+  await using file = await openForSyncedWrites(folder, segments.at(-1) as number)
+  await writeAt(file, lastSegmentBytes - sectors.length, sectors)
+}
+
 /** Creates a zero-filled segment. The file gets its final name only once all the zeros are on disk. */
 async function createSegment(folder: string, space: DiskSpace, number: number): Promise<OpenSegment> {
   space.reserve(segmentBytes)
@@ -239,6 +250,10 @@ async function writeZeros(path: string): Promise<void> {
 async function openSegment(folder: string, number: number): Promise<OpenSegment> {
   await syncPath(folder)
 
-  const file = await open(join(folder, segmentName(number)), constants.O_WRONLY | constants.O_DSYNC)
+  const file = await openForSyncedWrites(folder, number)
   return { number, file, fileBytes: segmentBytes, usedBytes: 0 }
+}
+
+function openForSyncedWrites(folder: string, segment: number): Promise<FileHandle> {
+  return open(join(folder, segmentName(segment)), constants.O_WRONLY | constants.O_DSYNC)
 }

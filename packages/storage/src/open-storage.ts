@@ -20,7 +20,7 @@ import {
   spareName,
   storageFolder,
 } from './format.ts'
-import { LogWriter } from './log-writer.ts'
+import { LogWriter, rewriteLastBatch } from './log-writer.ts'
 import { type Recovered, recover, toStored } from './recover.ts'
 import { SnapshotWriter } from './snapshots.ts'
 
@@ -75,13 +75,18 @@ async function lockAndOpen(path: string, diskBytesMax: number): Promise<FileStor
     const recovered = await recover(path)
     const stored = toStored(path, recovered)
 
-    // If the last process was killed or the directory was just copied, some files may exist only in the page
-    // cache. They must be durable before we delete the files that they replace.
+    // Make room first, because on a copy-on-write file system, even an overwrite needs free space.
     const folder = storageFolder(path)
+    removeUnfinishedFiles(folder, recovered)
+
+    // If the last process was killed, its last write failed, or the directory was just copied, some data may
+    // exist only in the page cache. It must be durable before we build on it or delete the files that it
+    // replaces.
+    await rewriteLastBatch(folder, recovered)
     for (const name of readdirSync(folder)) await syncPath(join(folder, name))
     await syncPath(folder)
     await syncPath(path)
-    removeLeftovers(folder, recovered)
+    removeObsoleteData(folder, recovered)
 
     const space = new DiskSpace(diskBytesMax, measureFolder(folder))
     const lastSnapshotId = parseFileNumbers(readdirSync(folder), 'snapshot').at(-1) ?? 0
@@ -95,15 +100,23 @@ async function lockAndOpen(path: string, diskBytesMax: number): Promise<FileStor
   }
 }
 
-/** Deletes the files that a crash left behind, and cuts the unused tail off the last segment. */
-function removeLeftovers(folder: string, recovered: Recovered): void {
+/** Deletes the files that were still being prepared when the last process stopped. */
+function removeUnfinishedFiles(folder: string, { segments }: Recovered): void {
+  // A later segment has no complete batch, and `LogWriter.open` recreates it.
+  const emptySegment = segmentName((segments.at(-1) ?? 0) + 1)
+
+  for (const name of [receivingName, spareName, emptySegment]) {
+    rmSync(join(folder, name), { force: true })
+  }
+}
+
+/** Deletes the files that the log does not refer to, and cuts the unused tail off the last segment. */
+function removeObsoleteData(folder: string, recovered: Recovered): void {
   const names = readdirSync(folder)
   const unusedSnapshots = findUnusedSnapshots(names, recovered)
   const unusedSegments = findUnusedSegments(names, recovered)
 
-  for (const name of [receivingName, spareName, ...unusedSnapshots, ...unusedSegments]) {
-    rmSync(join(folder, name), { force: true })
-  }
+  for (const name of [...unusedSnapshots, ...unusedSegments]) rmSync(join(folder, name))
 
   const lastSegment = recovered.segments.at(-1) ?? 0
   truncateSync(join(folder, segmentName(lastSegment)), recovered.lastSegmentBytes)
@@ -121,16 +134,9 @@ function findUnusedSnapshots(names: readonly string[], { contents }: Recovered):
 function findUnusedSegments(names: readonly string[], { contents, segments }: Recovered): string[] {
   const lastArchived = contents.head.archives.at(-1)?.segment ?? 0
   const firstInUse = segments[0] ?? 0
-  const lastInUse = segments.at(-1) ?? 0
-
-  const isObsolete = (segment: number): boolean => segment > lastArchived && segment < firstInUse
-
-  // A later segment has no complete batch. `LogWriter.open` recreates it, so the old file must not count as
-  // used space.
-  const isEmpty = (segment: number): boolean => segment > lastInUse
 
   return parseFileNumbers(names, 'log')
-    .filter((segment) => isObsolete(segment) || isEmpty(segment))
+    .filter((segment) => segment > lastArchived && segment < firstInUse)
     .map(segmentName)
 }
 

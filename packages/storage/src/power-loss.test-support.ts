@@ -4,6 +4,10 @@
 // can cut that list at any point and pass it to `afterPowerLoss`, which replays it. Synced changes always
 // survive. For unsynced changes a *survival rule* decides, and it does so for each sector of a write, which
 // produces torn and reordered writes.
+//
+// A sync can also fail. As on Linux, its writes then stay readable, but no later sync stores them, so they
+// count as unsynced for good. Changes of names are never lost in this way, because a journaling file system
+// stops working if it cannot store them.
 
 import fs, {
   constants,
@@ -66,6 +70,8 @@ export type DiskEvent =
   | Change
   /** These changes are on disk from now on. */
   | { readonly kind: 'synced'; readonly changes: readonly DiskEvent[] }
+  /** A sync has failed, and these writes are in the page cache only. */
+  | { readonly kind: 'failed'; readonly changes: readonly DiskEvent[] }
   /**
    * All writes up to this number are confirmed. They must survive a power loss, except for chunks of an
    * incomplete snapshot.
@@ -120,14 +126,14 @@ export function afterPowerLoss(
   events: readonly DiskEvent[],
   survives: SurvivalRule,
 ): DiskContent {
-  const synced = new Set(events.flatMap((event) => (event.kind === 'synced' ? event.changes : [])))
+  const synced = collectChanges(events, 'synced')
   const files = new Map<number, Buffer>()
   for (const [file, bytes] of before.files) files.set(file, Buffer.from(bytes))
   const names = new Map(before.names)
 
   let changeNumber = 0
   for (const event of events) {
-    if (event.kind === 'synced' || event.kind === 'report') continue
+    if (event.kind === 'synced' || event.kind === 'failed' || event.kind === 'report') continue
 
     const isSynced = synced.has(event)
     if (!isSynced) changeNumber += 1
@@ -149,6 +155,10 @@ export function afterPowerLoss(
   }
 
   return { files, names }
+}
+
+function collectChanges(events: readonly DiskEvent[], outcome: 'synced' | 'failed'): Set<DiskEvent> {
+  return new Set(events.flatMap((event) => (event.kind === outcome ? event.changes : [])))
 }
 
 function applyNameChange(
@@ -212,6 +222,11 @@ function applyWrite(
   return content
 }
 
+export interface DiskFaults {
+  /** Number of the sync that fails with EIO, counted from 1. A write with O_DSYNC counts as a sync. */
+  readonly failingSync?: number
+}
+
 /**
  * Records what this process does to the files of a folder during `run`, and which writes `run` reports as
  * confirmed.
@@ -225,11 +240,12 @@ export async function recordDisk(
   before: DiskContent,
   past: readonly DiskEvent[],
   run: (report: (number: number) => void) => Promise<void>,
+  faults: DiskFaults = {},
 ): Promise<readonly DiskEvent[]> {
   const content = afterPowerLoss(before, past, alwaysSurvives)
   writeDisk(folder, content)
 
-  const recorder = new Recorder(folder, content, past)
+  const recorder = new Recorder(folder, content, past, faults)
   const restoreFs = patchFs(recorder)
   try {
     await run((number) => recorder.events.push({ kind: 'report', number }))
@@ -286,9 +302,12 @@ class Recorder {
   readonly events: DiskEvent[]
   readonly #folder: string
   readonly #fileNumbers: Map<string, number>
+  readonly #faults: DiskFaults
   #nextFileNumber: number
+  #syncCount = 0
 
-  constructor(folder: string, { files, names }: DiskContent, past: readonly DiskEvent[]) {
+  constructor(folder: string, { files, names }: DiskContent, past: readonly DiskEvent[], faults: DiskFaults) {
+    this.#faults = faults
     this.events = [...past]
     this.#folder = folder
     this.#fileNumbers = new Map(names)
@@ -367,9 +386,24 @@ class Recorder {
         // A sync guarantees nothing for changes that are made while it runs.
         const changes = this.events.filter(isFlushedBySync)
         await sync()
-        this.events.push({ kind: 'synced', changes })
+        this.#finishSync(changes)
       }
     }
+  }
+
+  /** Records the outcome of a sync that covers `changes`, and throws if it is the one that must fail. */
+  #finishSync(changes: readonly DiskEvent[]): void {
+    const synced = collectChanges(this.events, 'synced')
+    const failed = collectChanges(this.events, 'failed')
+    const dirty = changes.filter((change) => !synced.has(change) && !failed.has(change))
+
+    this.#syncCount += 1
+    if (this.#syncCount === this.#faults.failingSync) {
+      this.events.push({ kind: 'failed', changes: dirty.filter(({ kind }) => kind === 'write') })
+      throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' })
+    }
+
+    this.events.push({ kind: 'synced', changes: dirty })
   }
 
   #recordWrites(handle: FileHandle, file: number, flags: string | number): void {
@@ -389,7 +423,7 @@ class Recorder {
         this.events.push(event)
 
         const result = await write(buffer, offset, length, at)
-        if (syncsEachWrite) this.events.push({ kind: 'synced', changes: [event] })
+        if (syncsEachWrite) this.#finishSync([event])
         return result
       },
     })

@@ -29,6 +29,9 @@ export interface Recovered {
   /** Number of the last complete batch. */
   readonly lastBatch: number
 
+  /** The encoded operations of that batch. */
+  readonly lastBatchContent: Uint8Array
+
   /** Size of the complete batches in the last segment. */
   readonly lastSegmentBytes: number
 }
@@ -167,6 +170,7 @@ async function replaySegments(folder: string, segments: readonly number[]): Prom
   const contents = new Contents()
   const entries = new IndexedValues<Entry>()
   let lastBatch = 0
+  let lastBatchContent: Uint8Array = new Uint8Array()
   let lastSegmentBytes = 0
 
   for (const segment of segments) {
@@ -183,6 +187,7 @@ async function replaySegments(folder: string, segments: readonly number[]): Prom
     while (batch !== undefined) {
       await replayBatch(batch, segment, contents, entries)
       lastBatch += 1
+      lastBatchContent = batch
       batch = reader.readBatch(lastBatch + 1)
     }
 
@@ -194,7 +199,7 @@ async function replaySegments(folder: string, segments: readonly number[]): Prom
   const log = entries.slice(head.start.index + 1, head.end.index + 1)
   await checkLog(head, log)
 
-  return { contents, entries: log, segments, lastBatch, lastSegmentBytes }
+  return { contents, entries: log, segments, lastBatch, lastBatchContent, lastSegmentBytes }
 }
 
 async function replayBatch(

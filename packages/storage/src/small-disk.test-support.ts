@@ -2,12 +2,12 @@
 // system, writes until it is full, frees some space, and finally remounts it read-only. It then prints a
 // `FillResult` as JSON, which describes how the storage backend behaved at each step.
 
-import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Storage } from '@quorate/core'
 import type { Entry } from '@quorate/core/ports'
 import { emptyChain } from '@quorate/core/ports'
+import { exec } from './mounts.test-support.ts'
 import { openStorage } from './open-storage.ts'
 import { entry, owner, record, written } from './storage.test-support.ts'
 
@@ -67,10 +67,6 @@ async function runScenario(): Promise<FillResult> {
   const readOnly = await tryToOpen(dataDirectory)
 
   return { ...filled, ...recovered, noRoom, readOnly }
-}
-
-function exec(command: string, ...args: string[]): void {
-  execFileSync(command, args, { stdio: ['ignore', 'ignore', 'inherit'] })
 }
 
 function mountSmallDisk(): void {

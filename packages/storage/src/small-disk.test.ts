@@ -1,46 +1,16 @@
 // Full and read-only disks, and diskBytesMax. Writes that do not fit fail, but all confirmed writes are kept.
 // Once there is space again, the storage can be opened and written.
 
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { emptyChain } from '@quorate/core/ports'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { canMount, runInMountNamespace } from './mounts.test-support.ts'
 import { openStorage } from './open-storage.ts'
 import type { FillResult } from './small-disk.test-support.ts'
 import { contentOf, entries, entry, owner, record, testFolder, written } from './storage.test-support.ts'
 
 const test = suite('a small disk')
-const isRoot = process.getuid?.() === 0
-const mountNamespace = [...(isRoot ? [] : ['--user', '--map-root-user']), '--mount']
-
-const script = fileURLToPath(new URL('small-disk.test-support.ts', import.meta.url))
-
-/** Runs the script in a mount namespace, so that its mounts disappear with it. */
-function fillSmallDisk(kind: 'tmpfs' | 'ext4'): FillResult {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-storage-small-'))
-  const command = [
-    ...mountNamespace,
-    '--propagation',
-    'private',
-    process.execPath,
-    ...process.execArgv,
-    script,
-    folder,
-    kind,
-  ]
-
-  try {
-    const { stdout, stderr, status, signal } = spawnSync('unshare', command, { encoding: 'utf8' })
-    assert.is(status, 0, `The script exited with ${signal ?? status}: ${stderr}`)
-    return JSON.parse(stdout)
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-}
+const script = new URL('small-disk.test-support.ts', import.meta.url)
 
 for (const kind of ['tmpfs', 'ext4'] as const) {
   const name = `writes to a full ${kind} fail, and confirmed writes are kept`
@@ -54,7 +24,8 @@ for (const kind of ['tmpfs', 'ext4'] as const) {
   }
 
   test(name, () => {
-    const { done, errors, commit, entries: count, isWritten, noRoom, readOnly } = fillSmallDisk(kind)
+    const result = runInMountNamespace<FillResult>(script, kind)
+    const { done, errors, commit, entries: count, isWritten, noRoom, readOnly } = result
 
     assert.ok(done > 20, `${done} writes were done`)
     assert.is(errors.length, 5, 'all three writes in flight fail, and so do the two writes after them')
@@ -64,12 +35,6 @@ for (const kind of ['tmpfs', 'ext4'] as const) {
     assert.match(noRoom, /second-replica cannot be opened: its file system is full \(ENOSPC\)/)
     assert.match(readOnly, /mounted read-only/)
   })
-}
-
-function canMount(kind: 'tmpfs' | 'ext4'): boolean {
-  if (kind === 'ext4' && !isRoot) return false
-  const needed = kind === 'ext4' ? 'command -v mkfs.ext4 && losetup -f' : 'command -v mount'
-  return spawnSync('unshare', [...mountNamespace, 'sh', '-c', needed], { stdio: 'ignore' }).status === 0
 }
 
 test('a write beyond diskBytesMax fails, and confirmed writes are kept', async () => {

@@ -9,7 +9,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Position, SnapshotChunk, StoredSnapshot } from '@quorate/core/ports'
-import { privateFileMode, readAt, syncPath } from './disk.ts'
+import { privateFileMode, readAt, syncPath, writeAt } from './disk.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { DamageError, damagedStorageError } from './errors.ts'
 import { receivingName, snapshotName, storageFolder } from './format.ts'
@@ -68,13 +68,7 @@ export class SnapshotWriter {
     const checksum = crc32(bytes, partial.checksum)
     const encoded = encodeChunk(bytes, checksum)
     this.#space.reserve(encoded.length)
-
-    let written = 0
-    while (written < encoded.length) {
-      const position = partial.fileBytes + written
-      const { bytesWritten } = await partial.file.write(encoded, written, encoded.length - written, position)
-      written += bytesWritten
-    }
+    await writeAt(partial.file, partial.fileBytes, encoded)
 
     partial.checksum = checksum
     partial.fileBytes += encoded.length
