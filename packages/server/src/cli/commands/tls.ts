@@ -163,6 +163,7 @@ class ReservedFile implements AsyncDisposable {
 
   async write(text: string): Promise<void> {
     await this.#handle.writeFile(text)
+    await this.#handle.sync()
     this.#isWritten = true
   }
 
