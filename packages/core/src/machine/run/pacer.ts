@@ -85,6 +85,13 @@ export class Pacer {
     this.#lastLapMs = this.#stopwatchMs()
   }
 
+  /** Runs other work between two entries, and charges its duration to the current slice. */
+  charge(work: () => void): void {
+    this.#lastLapMs = this.#stopwatchMs()
+    work()
+    this.lap()
+  }
+
   startEntry(hasCheckpoint: boolean): void {
     this.#hasCheckpoint = hasCheckpoint
     this.#entryElapsedMs = 0

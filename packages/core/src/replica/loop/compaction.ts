@@ -1,6 +1,10 @@
 // Keeps the stored log short by periodically storing a snapshot of the state, after which older entries can
 // be dropped (R9.7). This file decides when a snapshot is due and encodes it. The loop writes it to disk one
 // chunk at a time, while commands continue to be applied.
+//
+// Normally, the next chunk follows once the previous one is on disk. But each chunk waits behind all pending
+// entries, so under heavy writes the log would outrun the snapshot. The loop therefore also adds chunks between
+// entries, so that the log grows by no more than the size of the snapshot until its last chunk is encoded.
 
 import type { ChunkEncoder } from '../../machine/data/chunk-encoder.ts'
 import type { Index, Position, Unchained } from '../../model/entry.ts'
@@ -31,6 +35,7 @@ interface SnapshotInProgress {
   readonly encoder: ChunkEncoder
   readonly machineVersion: number
   encodedBytes: number
+  isFullyEncoded: boolean
 
   /** Size of the entries that this snapshot makes redundant. */
   readonly coveredLog: LogSize
@@ -95,6 +100,14 @@ export class Compaction {
     return this.#log.bytes
   }
 
+  /** True if the log has grown by more bytes since the start of a snapshot than were encoded of it. */
+  get isSnapshotBehind(): boolean {
+    const snapshot = this.#inProgress
+    if (snapshot === null || snapshot.isFullyEncoded) return false
+
+    return snapshot.encodedBytes < this.#log.bytes - snapshot.coveredLog.bytes
+  }
+
   /** Records a write that has reached the disk. */
   recordStored({ snapshot }: StorageWrite): void {
     if (snapshot !== undefined) this.snapshotIndex = snapshot.index
@@ -126,7 +139,8 @@ export class Compaction {
   }
 
   start(position: Position, encoder: ChunkEncoder, nowMs: number, machineVersion: number): void {
-    this.#inProgress = { position, encoder, machineVersion, encodedBytes: 0, coveredLog: this.#log }
+    const progress = { encodedBytes: 0, isFullyEncoded: false }
+    this.#inProgress = { position, encoder, machineVersion, coveredLog: this.#log, ...progress }
     this.#lastStartMs = nowMs
   }
 
@@ -138,13 +152,15 @@ export class Compaction {
     const offset = snapshot.encodedBytes
     const { bytes, isLast } = snapshot.encoder.next(chunkBytesMax)
     snapshot.encodedBytes += bytes.length
+    snapshot.isFullyEncoded = isLast
 
     return { position: snapshot.position, chunk: { offset, bytes }, isLast }
   }
 
-  /** Returns whether the snapshot that was started with this very `position` object is still in progress. */
-  isWriting(position: Position): boolean {
-    return this.#inProgress?.position === position
+  /** Returns whether the chunk's snapshot is still in progress, and no further chunk has been encoded. */
+  isNewest({ position, chunk }: EncodedChunk): boolean {
+    const snapshot = this.#inProgress
+    return snapshot?.position === position && snapshot.encodedBytes === chunk.offset + chunk.bytes.length
   }
 
   /** Call this once the last chunk is on disk. */

@@ -435,6 +435,7 @@ export class Loop {
       if (resetSettings !== undefined) this.#listener.settingsReset?.(resetSettings)
       this.#reportSlowCall(index)
 
+      if (this.compaction?.isSnapshotBehind) yield* this.#catchUpSnapshot(this.compaction)
       index += 1
     }
   }
@@ -585,14 +586,22 @@ export class Loop {
     this.#storeNextChunk(this.compaction)
   }
 
+  /** Stores chunks without waiting for the disk, until the snapshot has advanced as far as the log (R9.7). */
+  *#catchUpSnapshot(compaction: Compaction): Steps<void> {
+    while (compaction.isSnapshotBehind && !this.#isStopped) {
+      this.#pacer.charge(() => this.#stopIfUnencodable(() => this.#storeNextChunk(compaction)))
+      if (this.#pacer.isSliceOver) yield
+    }
+  }
+
   #storeNextChunk(compaction: Compaction): void {
     const next = compaction.encodeNextChunk(this.engine.state.limits)
     if (next === null || this.#isStopped) return
 
     const { position, chunk, isLast } = next
     this.#write(this.#storage as LoopStorage, { chunk }, () => {
-      // The snapshot may have been cancelled while this chunk was being written.
-      if (!compaction.isWriting(position)) return
+      // While this chunk was being written, the snapshot may have been cancelled or have moved on.
+      if (!compaction.isNewest(next)) return
 
       if (isLast) {
         compaction.finish()
