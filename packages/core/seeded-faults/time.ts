@@ -166,6 +166,13 @@ export const faultsInMachine = {
     text: 'this.mayPostpone = timer.ttlMs === null',
     becomes: 'this.mayPostpone = timer.isByUser && timer.ttlMs === null',
   },
+  'commands-starve-timers': {
+    rule: 'R10.11',
+    fault: 'While commands keep the effects at their limit, a timer that starts an effect never runs.',
+    file: 'machine/run/call-limits.ts',
+    text: 'postponeFactor * this.#countMax(resource)',
+    becomes: "(resource === 'effects' ? 1 : postponeFactor) * this.#countMax(resource)",
+  },
   'postponed-timers-spin': {
     rule: 'R10.11',
     fault: 'Many postponed timers run in vain each second, and keep every replica busy.',

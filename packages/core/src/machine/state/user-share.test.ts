@@ -1,5 +1,5 @@
 // Users may only fill a share of each limit. Deferred work that a user causes stays within that share, and
-// other timers stay within the full limits (R10.11).
+// other timers have room beyond what commands can fill (R10.11).
 
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'
@@ -64,10 +64,10 @@ function follow(state: State, plan: Plan, ctx: Context): void {
   }
 }
 
-const define = (timersMax: number) => ({
+const define = (limits: { timersMax: number; effectsMax: number }) => ({
   name: 'chains',
   initial: (): State => ({ rows: new Table<string>() }),
-  limits: { timersMax, effectsMax: 20 },
+  limits,
   timers: {
     follow,
     hold() {},
@@ -101,10 +101,10 @@ class Group extends TestGroup {
    */
   readonly finished: unknown[] = []
 
-  constructor({ State = ReplicatedState, timersMax = 200, stateBytesMax = 400_000 } = {}) {
-    const previous = defineMachine({ ...define(timersMax), version: 1 })
+  constructor({ State = ReplicatedState, timersMax = 200, effectsMax = 20, stateBytesMax = 400_000 } = {}) {
+    const previous = defineMachine({ ...define({ timersMax, effectsMax }), version: 1 })
     const machine = defineMachine({
-      ...define(timersMax),
+      ...define({ timersMax, effectsMax }),
       version: 2,
       previous,
       migrate(old, ctx: Context) {
@@ -260,7 +260,7 @@ testRule(
     for (const load of ['effects', 'timers'] as const) {
       for (const chain of chains) {
         const label = `${load} through ${chain}`
-        const group = new Group({ State, timersMax: 100 })
+        const group = new Group({ State, timersMax: 100, effectsMax: 10 })
         group.start('root', { chain, load }, 30)
         // A full memory must not stop these timers.
         group.limitMemory(1)
@@ -278,16 +278,29 @@ testRule(
   },
 )
 
-test('a periodic timer without a worker stops at effectsMax, and continues when there is room', () => {
+test('a periodic timer without a worker stops at twice effectsMax, and continues when there is room', () => {
   const group = new Group()
   group.send(['schedule', 'repeat'])
 
   group.pass(100_000)
-  equal([group.replicated.effects.size, group.postponed], [20, 1])
+  equal([group.replicated.effects.size, group.postponed], [40, 1])
 
   group.free()
   group.pass(5_000)
   equal([group.replicated.effects.size, group.postponed], [5, 0])
+})
+
+testRule(test, 'commands that fill effectsMax starve no timer', 'commands-starve-timers', (State) => {
+  for (const chain of chains) {
+    const group = new Group({ State })
+    group.start('root', { chain, load: 'effects' }, 3)
+    group.start('root', { chain: [], load: 'effects', times: 20 })
+    group.finished.length = 0
+
+    group.pass(chain.includes('cron') ? 30_000 : 5_000)
+
+    equal([group.finished.length, group.postponed], [3, 0], `${chain}`)
+  }
 })
 
 test('cron timers can still schedule their follow-ups if commands have filled timersMax', () => {
