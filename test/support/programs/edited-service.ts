@@ -61,4 +61,4 @@ const machine = defineMachine({
   ...edit,
 })
 
-await serve(defineService({ machine, commands: { add: 'client' } }))
+await serve(defineService({ machine, commands: { add: 'client' }, setup() {} }))

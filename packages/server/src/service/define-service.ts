@@ -52,7 +52,10 @@ export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
    */
   readonly authenticate?: Authenticate
 
-  /** Handlers of the machine's effects, as for `replica.perform`. */
+  /**
+   * Handlers of the machine's effects, as for `replica.perform`. Each effect needs one, unless the service
+   * has a `setup`.
+   */
   readonly perform?: EffectHandlers<M>
 
   /** Maximum number of effects of each name that one node performs concurrently, 1 to 1000. Default: 16. */
@@ -243,6 +246,7 @@ export function defineService<
 
   if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
   if (previous !== undefined) checkPrevious(untyped, previous?.versions?.[0])
+  checkHandlers(untyped)
 
   const versions = [expandDefinition(untyped), ...(previous?.versions ?? [])] as const
   const service: Service & ServicePart = {
@@ -346,6 +350,23 @@ function checkOptions(definition: Partial<ServiceDefinition>): void {
   if (userEvents !== undefined && events !== 'reader' && events !== 'client') {
     rejectDefinition(`userEvents needs events: 'reader' or 'client' (got ${inspect(events)})`)
   }
+}
+
+/**
+ * Checks that no effect would wait forever for a handler. Those of `previous` do not count, because they
+ * disappear when a later build drops that version.
+ */
+function checkHandlers({ machine, perform = {}, setup }: ServiceDefinition): void {
+  if (setup !== undefined) return
+
+  const handlers = new Map(Object.entries(perform))
+  const unhandled = [...machine.effects.keys()].filter((name) => typeof handlers.get(name) !== 'function')
+  if (unhandled.length === 0) return
+
+  rejectDefinition(
+    `perform has no handler for ${unhandled.map((name) => `'${name}'`).join(', ')}. Add one for each effect ` +
+      'of the machine. If the workers run elsewhere, give the service a setup, which may be empty',
+  )
 }
 
 /**

@@ -3,7 +3,7 @@
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
 import { test } from 'uvu'
-import { throws } from 'uvu/assert'
+import { not, throws } from 'uvu/assert'
 import { z } from 'zod'
 import { combineServices, defineService, operationsOf, query } from '../index.ts'
 
@@ -135,6 +135,30 @@ test('a mistake that escapes the compiler is reported with its path', () => {
   ]) {
     throws(() => combineServices({ name: 'all', version: 1, parts: parts as never }), /^combineServices/)
   }
+})
+
+test('each effect needs a handler of its own version, unless the service has a setup', () => {
+  // Every object inherits `toString`, which must not count as a handler.
+  const effects = { send: { done() {} }, toString: { done() {} } }
+  const first = defineMachine({ ...other.definition, name: 'mail', version: 1, effects })
+  const second = defineMachine({ ...first.definition, version: 2, previous: first })
+  const perform = { send() {}, toString() {} }
+  const v1 = defineService({ machine: first, perform })
+
+  for (const [missing, options] of [
+    ["'send', 'toString'", {}],
+    ["'toString'", { perform: { send() {} } }],
+    ["'send'", { perform: { ...perform, send: undefined } }],
+    ["'send', 'toString'", { previous: v1 }],
+  ] as const) {
+    throws(
+      () => defineService({ machine: second, ...options } as never),
+      new RegExp(`no handler for ${missing}\\..*setup`),
+    )
+  }
+
+  not.throws(() => defineService({ ...v1.definition, machine: second, previous: v1 }))
+  not.throws(() => defineService({ machine: second, setup() {} }))
 })
 
 test.run()

@@ -46,7 +46,7 @@ const test = suite<Context>('the current state')
 
 test.before(async (context) => {
   const limits = { deadlineMs: 60_000 }
-  context.group = await DevGroup.open(defineService({ machine }), { log: null, limits })
+  context.group = await DevGroup.open(defineService({ machine, setup() {} }), { log: null, limits })
 
   const { submit } = context.group.node(1).replica.part('library')
   await submit.add({ title: 'emma', authors: ['austen'], year: 1815 })

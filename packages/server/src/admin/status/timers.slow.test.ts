@@ -27,7 +27,7 @@ const machine = defineMachine({
 test('late and postponed timers are problems until the hints are followed', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'reminders', transport, voters: [1], log: null }
-  const { replica, service, close } = await openNode(defineService({ machine }), options)
+  const { replica, service, close } = await openNode(defineService({ machine, setup() {} }), options)
   const untilReported = (expected: string) =>
     waitUntil(async () => {
       const codes = (await service.metrics.metrics()).match(/timers-\w+(?=".* 1$)/gm) ?? []

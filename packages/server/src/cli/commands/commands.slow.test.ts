@@ -31,7 +31,7 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-commands-'))
 test.after(() => rmSync(folder, { recursive: true }))
 
 function createMail(machine: Machine, io: Partial<Io>): AnyCommand {
-  const service = defineService({ machine })
+  const service = defineService({ machine, setup() {} })
   const cli = serveCommand({ service: () => service, name: 'mail', port: 8080, description: 'Mail.' })
   addVerbs(cli, service, { port: 8080, group: 'mail', directPort: 18_080 }, io as Io)
   return cli
@@ -109,7 +109,7 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
 })
 
 test('a service can back itself up, and its advice without a majority mentions only its own CLI', async () => {
-  await using group = await DevGroup.open(defineService({ machine: v1 }), { log: null })
+  await using group = await DevGroup.open(defineService({ machine: v1, setup() {} }), { log: null })
   await group.createToken('ann', { role: 'operator', token: 'secret' })
   const connection = ['--url', group.url(1), '--token', 'secret']
   await group.node(1).replica.submit.count()

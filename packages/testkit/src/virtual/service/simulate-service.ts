@@ -99,10 +99,11 @@ function createClusterOptions<S extends AnyService>(
 
 /**
  * Returns the build to upgrade from. If only the machine has a previous version, that build has no
- * operations, which means that `migrate` receives the initial state.
+ * operations, which means that `migrate` receives the initial state. Its empty `setup` lets it do without
+ * handlers for its effects.
  */
 function findPreviousBuild({ previous, machine }: Service): Service {
-  return previous ?? defineService({ machine: machine.previous as Machine })
+  return previous ?? defineService({ machine: machine.previous as Machine, setup() {} })
 }
 
 /** Wraps `error` in a report, and attaches the details that are needed to shrink the run. */
