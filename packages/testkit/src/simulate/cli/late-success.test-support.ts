@@ -1,4 +1,4 @@
-// A simulation whose only command is rejected with every seed except 2.
+// A simulation whose only command is rejected with every seed except 2. Seed 4 expects that.
 
 import { defineMachine, Rejection } from '@quorate/core'
 import { simulate } from '../replicas/simulate.ts'
@@ -15,4 +15,10 @@ const gate = defineMachine({
 })
 
 export default (seeds: { readonly seed: number; readonly seeds: number }) =>
-  simulate(gate, { ...seeds, nodes: 3, steps: 100, client: ({ submit }) => submit('pass', seeds.seed) })
+  simulate(gate, {
+    ...seeds,
+    nodes: 3,
+    steps: 100,
+    neverSucceeds: seeds.seed === 4 ? ['pass'] : [],
+    client: ({ submit }) => submit('pass', seeds.seed),
+  })

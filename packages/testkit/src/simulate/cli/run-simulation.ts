@@ -5,6 +5,7 @@ import { extname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addCounts, describeNeverSucceeded } from '../command-counts.ts'
 import { describeNeverRan } from '../coverage.ts'
+import { describeFailingEffects, mergeEffectResults } from '../effect-results.ts'
 import type { SimulationResult } from '../replicas/simulate.ts'
 import { becomeWorker, runJobs } from '../workers.ts'
 import { playSeed, type SeedJob, type SeedResult, UsageError } from './play-seed.ts'
@@ -48,7 +49,8 @@ interface PlayOutcome {
  * processes, so that your test runner's timers and sockets stay untouched. Returns the sum of their
  * counts, and prints the functions that never ran.
  *
- * @throws {Error} if a run fails, with its seed and report in the message, or if a command never succeeds
+ * @throws {Error} if a run fails, with its seed and report in the message, or if a command or an effect
+ * never succeeds
  */
 export async function runSimulation(
   file: string | URL,
@@ -99,8 +101,12 @@ export async function playSeeds(
   }
 
   if (failures.length === 0) {
-    const problem = describeNeverSucceeded(total.commands, total.neverSucceeds)
-    if (problem !== undefined) failures.push(problem)
+    const { commands, effects = {}, neverSucceeds } = total
+    const problems = [
+      describeNeverSucceeded(commands, neverSucceeds),
+      describeFailingEffects(effects, neverSucceeds),
+    ]
+    failures.push(...problems.filter((problem) => problem !== undefined))
   }
   return { total, failures }
 }
@@ -116,7 +122,8 @@ function addRun(total: SimulationResult, run: Partial<SimulationResult>): Simula
     steps: total.steps + (run.steps ?? 0),
     events,
     commands: addCounts(total.commands, run.commands ?? {}),
-    neverSucceeds: run.neverSucceeds ?? total.neverSucceeds,
+    effects: mergeEffectResults(total.effects ?? {}, run.effects ?? {}),
+    neverSucceeds: [...new Set([...total.neverSucceeds, ...(run.neverSucceeds ?? [])])],
     neverRan: intersect(run.neverRan, total.neverRan),
   }
 }

@@ -55,6 +55,12 @@ test('a command must succeed in at least one seed, but not in every seed', () =>
   match(stdout, "These commands have never succeeded: 'pass'")
 })
 
+test("one seed's neverSucceeds still counts after later seeds", () => {
+  const file = resolvePath('late-success.test-support.ts')
+
+  is(runCli(file, '--from', '3', '--seeds', '3', '--jobs', '1').status, 0)
+})
+
 test('--verbose prints how often each kind of event occurred', () => {
   const { stdout } = runCli(resolvePath('late-failure.test-support.ts'), '--seed', '3', '--verbose')
   match(stdout, /\n +\d+ {2}epoch adopted\n/)

@@ -9,6 +9,7 @@ import { formatReport, RunFailure } from '../../report/report.ts'
 import { Transcript } from '../../report/transcript.ts'
 import { addCounts, type CommandCounts, describeNeverSucceeded } from '../command-counts.ts'
 import { describeNeverRan, listFunctions } from '../coverage.ts'
+import type { EffectResults } from '../effect-results.ts'
 import { type Plan, shrink } from '../run.ts'
 import { isWorker } from '../workers.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'
@@ -74,11 +75,15 @@ export interface SimulationResult {
   /** How often each command was submitted, and how often its client received a result. */
   readonly commands: CommandCounts
 
+  /** The effects of which an attempt succeeded or failed. Only `simulateService` performs effects. */
+  readonly effects?: EffectResults
+
   /** The value of the `neverSucceeds` option. */
   readonly neverSucceeds: readonly string[]
 
   /**
-   * The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists faults.
+   * The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists queries,
+   * watches and faults.
    */
   readonly neverRan?: readonly string[] | undefined
 }

@@ -3,7 +3,7 @@
 //
 // The environment variable BUG enables one bug. Most of its values name a location that then throws (see
 // `breakIn`), and the rest enable a logic error. EXPECTED is a pattern for errors that the simulation should
-// tolerate.
+// tolerate, and NEVER_SUCCEEDS a name for the option `neverSucceeds`.
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
@@ -13,12 +13,13 @@ import type { SimulatedCaller } from './options.ts'
 import type { ServiceFault } from './plan.ts'
 import { simulateService } from './simulate-service.ts'
 
-const { BUG: bug, EXPECTED: expectedErrorPattern } = process.env
+const { BUG: bug, EXPECTED: expectedErrorPattern, NEVER_SUCCEEDS: exemptName } = process.env
 
 const tenMinutesMs = 600_000
 const dayMs = 86_400_000
+const mailTimeoutMs = 1_000
 
-const isMigrationBug = bug?.startsWith('migrate') ?? false
+const needsUpgrade = bug !== undefined && /^migrate|version 2/.test(bug)
 const forgetsToCancelExpiry = bug?.startsWith('forgotten') ?? false
 
 /** Throws if BUG names this location. Otherwise, `breakIn(location) ?? value` evaluates to `value`. */
@@ -53,6 +54,7 @@ const machineV1 = defineMachine({
   effects: {
     mail: {
       done: (_state, _seat: string) => breakIn('effects'),
+      timeoutMs: mailTimeoutMs,
       retry: { backoffMs: bug === 'mails twice' ? tenMinutesMs : 1_000 },
     },
     unused: { done() {} },
@@ -87,13 +89,15 @@ const machineV1 = defineMachine({
 const serviceV1 = defineService({
   machine: machineV1,
   commands: { hold: 'client', buy: 'client' },
-  queries: { sold: ({ sold }) => breakIn('queries') ?? sold },
-  watches: { sold: ({ sold }) => breakIn('watches') ?? sold },
+  queries: { sold: ({ sold }) => breakIn('queries') ?? sold, unused: () => 0 },
+  watches: { sold: ({ sold }) => breakIn('watches') ?? sold, unused: () => 0 },
   authenticate: (name) => breakIn('authenticate') ?? { name },
   perform: {
-    async mail() {
+    async mail(_seat, { attempt }) {
       breakIn('perform')
       mailCount += 1
+      if (bug === 'mail hangs') await new Promise((resolve) => setTimeout(resolve, 2 * mailTimeoutMs))
+      if (attempt === 3 && bug !== 'mail fails') return
 
       // An effect is allowed to fail, but the simulator must notice a bug that hides in the failure's cause.
       const cause = await Promise.resolve('a cause')
@@ -112,6 +116,9 @@ const serviceV1 = defineService({
 const serviceV2 = defineService({
   ...serviceV1.definition,
   ...(bug !== 'migrate without a previous service' && { previous: serviceV1 }),
+  ...(bug === 'mail fails in version 2' && {
+    perform: { mail: () => Promise.reject(new Error('The password is wrong')) },
+  }),
   machine: defineMachine({
     ...machineV1.definition,
     version: 2,
@@ -144,14 +151,14 @@ const createCaller = (token: string): SimulatedCaller<typeof serviceV1> => ({
 })
 
 function chooseFaults(): ServiceFault[] {
-  if (isMigrationBug || bug === 'nothing to upgrade') return ['upgrade']
+  if (needsUpgrade || bug === 'nothing to upgrade') return ['upgrade']
   return bug === 'onSettings' ? ['settings'] : ['crash', 'burst']
 }
 
 export default ({ seed }: { readonly seed: number }) =>
-  simulateService(isMigrationBug ? (serviceV2 as unknown as typeof serviceV1) : serviceV1, {
+  simulateService(needsUpgrade ? (serviceV2 as unknown as typeof serviceV1) : serviceV1, {
     seed,
-    durationMs: bug === 'needs a crash' ? 30_000 : 5_000,
+    durationMs: bug === 'needs a crash' || bug === 'mail fails in version 2' ? 30_000 : 5_000,
     callers: { ann: createCaller('ann'), bob: createCaller('bob') },
     faults: chooseFaults(),
     invariant: ({ seats, sold }) => seats.size < sold && 'a sold seat is free again',
@@ -160,5 +167,6 @@ export default ({ seed }: { readonly seed: number }) =>
         throw new Error(`${seats.first()?.[0]} has got two mails`)
       }
     },
+    ...(exemptName !== undefined && { neverSucceeds: [exemptName] }),
     ...(expectedErrorPattern !== undefined && { expectedErrors: [new RegExp(expectedErrorPattern)] }),
   })

@@ -1,14 +1,16 @@
 // Watches every node of a simulation run from the moment it starts. The observer records log entries and
 // effect attempts for the failure report, checks the user's invariant, and looks out for bugs.
 
-import type { HistoryEntry, HistoryRecord, Machine, Replica } from '@quorate/core'
+import type { EffectOutcome, HistoryEntry, HistoryRecord, Machine, Replica } from '@quorate/core'
 import type { OpenNode, Service } from '@quorate/server'
 import { type EffectAttempt, RunFailure } from '../../report/report.ts'
 import { formatValue } from '../../report/state-changes.ts'
 import { fullName, Transcript } from '../../report/transcript.ts'
 import { Coverage } from '../../simulate/coverage.ts'
+import { type EffectResults, mergeEffectResults } from '../../simulate/effect-results.ts'
 import { BugDetector } from './bugs.ts'
 import type { AnyService, SimulateServiceOptions } from './options.ts'
+import type { ReadCoverage } from './read-coverage.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
 type ObserverOptions = Pick<SimulateServiceOptions<AnyService>, 'invariant' | 'expectedErrors'>
@@ -26,15 +28,24 @@ export class Observer {
   /** How often each kind of event has occurred. */
   readonly events: Record<string, number> = {}
 
+  /** How the attempts have ended since the upgrade, if there was one. */
+  effects: EffectResults = {}
+
   readonly attempts: EffectAttempt[] = []
   readonly #machine: Machine
   readonly #invariant: ObserverOptions['invariant']
   readonly #coverage: Coverage
+  readonly #reads: ReadCoverage<Service>
 
-  constructor(machine: Machine, { invariant, expectedErrors = [] }: ObserverOptions) {
+  constructor(
+    machine: Machine,
+    reads: ReadCoverage<Service>,
+    { invariant, expectedErrors = [] }: ObserverOptions,
+  ) {
     this.#machine = machine
     this.#invariant = invariant
     this.#coverage = new Coverage(machine)
+    this.#reads = reads
 
     this.bugs = new BugDetector(expectedErrors, failRun)
     this.transcript = new Transcript({
@@ -52,6 +63,7 @@ export class Observer {
   follow(node: OpenNode<Machine>, build: Service): void {
     this.#followEntries(node.replica, build.machine.version)
     this.#followAttempts(node.replica)
+    node.replica.on('effect-failed', ({ name, error }) => this.#recordAttempt(name, error))
     this.bugs.follow(node)
   }
 
@@ -75,7 +87,7 @@ export class Observer {
   /** Returns a label, such as `timer expire`, for each function and fault that never ran. */
   listNeverRan(faults: readonly string[]): string[] {
     const unplayed = faults.map((name) => `fault ${name}`).filter((label) => !(label in this.events))
-    return [...this.#coverage.listNeverRan(), ...unplayed].sort()
+    return [...this.#coverage.listNeverRan(), ...this.#reads.listNeverRan(), ...unplayed].sort()
   }
 
   /**
@@ -154,6 +166,20 @@ export class Observer {
     if (kind === 'command' && outcome.status === 'failed') {
       this.bugs.reportFailedCommand(fullName(record), outcome.error)
     }
+
+    // The attempts before an upgrade tested the handlers of the previous version.
+    if (kind === 'upgrade') this.effects = {}
+
+    if (kind === 'effect') {
+      const [, { status }] = record.input as [unknown, EffectOutcome]
+      if (status === 'done') this.#recordAttempt(fullName(record), null)
+      if (status === 'timed-out') this.#recordAttempt(fullName(record), 'It timed out')
+    }
+  }
+
+  /** @param error `null` if the attempt succeeded */
+  #recordAttempt(name: string, error: string | null): void {
+    this.effects = mergeEffectResults(this.effects, { [name]: { hasSucceeded: error === null, error } })
   }
 }
 

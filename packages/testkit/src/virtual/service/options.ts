@@ -120,8 +120,8 @@ export interface SimulateServiceOptions<S extends AnyService>
   readonly durationMs?: number
 
   /**
-   * Commands that are allowed to fail every time. `runSimulation` and `quorate-simulate` report a failure if
-   * any other command is called but never succeeds.
+   * Commands and effects that are allowed to fail every time. `runSimulation` and `quorate-simulate` report a
+   * failure if any other command is called, or any other effect fails, and it succeeds in no run.
    */
   readonly neverSucceeds?: readonly string[]
 }

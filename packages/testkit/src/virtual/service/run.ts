@@ -117,6 +117,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
       steps: cluster.clock.steps,
       events: observer.events,
       commands: this.#callers.outcomes.counts,
+      effects: observer.effects,
       neverSucceeds: options.neverSucceeds ?? [],
       neverRan: observer.listNeverRan(this.#injector.allowedFaults),
     }

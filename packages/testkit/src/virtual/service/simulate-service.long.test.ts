@@ -22,7 +22,7 @@ async function play(bug: string, options: RunSimulationOptions = { shrinkMs: 0 }
 }
 
 test.after.each(() => {
-  for (const name of ['BUG', 'EXPECTED']) delete process.env[name]
+  for (const name of ['BUG', 'EXPECTED', 'NEVER_SUCCEEDS']) delete process.env[name]
 })
 
 for (const location of [
@@ -100,9 +100,29 @@ test('an expected error is tolerated, but does not hide other errors', async () 
   match(await play('queries'), 'a bug in queries')
 })
 
-test('a correct service passes, although its handler fails, and the result names what never ran', async () => {
+test('an effect that never succeeds fails the simulation, unless neverSucceeds lists it', async () => {
+  match(await play('mail fails'), /effects have never succeeded: 'mail' \(The mail server is down/)
+  match(await play('mail hangs'), /effects have never succeeded: 'mail' \(It timed out/)
+
+  process.env['NEVER_SUCCEEDS'] = 'mail'
+  is(await play('mail fails'), 'passes')
+})
+
+test("the successes of the previous version's handler do not hide that the new one always fails", async () => {
+  match(await play('mail fails in version 2'), /never succeeded: 'mail' \(The password is wrong/)
+})
+
+test('a correct service passes, although some attempts fail, and the result names what never ran', async () => {
   const { neverRan } = await runSimulation(file, { seeds: 4 })
-  equal(neverRan, ['command $settings', 'effect unused', 'fault burst', 'timer expire', 'timer unused'])
+  equal(neverRan, [
+    'command $settings',
+    'effect unused',
+    'fault burst',
+    'query unused',
+    'timer expire',
+    'timer unused',
+    'watch unused',
+  ])
 })
 
 test("with --inspect, a debugger stops in the user's code", async () => {

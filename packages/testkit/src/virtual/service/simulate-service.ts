@@ -12,6 +12,7 @@ import { faults } from './faults.ts'
 import { Observer } from './observer.ts'
 import type { AnyService, SimulateServiceOptions } from './options.ts'
 import { defaultDurationMs, describePlan, type FailedPlan, findPlanOverride, type OpenPlan } from './plan.ts'
+import { ReadCoverage } from './read-coverage.ts'
 import { Run } from './run.ts'
 import { ServiceCluster, type ServiceClusterOptions } from './service-cluster.ts'
 
@@ -43,15 +44,16 @@ export async function simulateService<S extends AnyService>(
   }
 
   const plan = findPlanOverride() ?? createPlan(service, options)
-  const observer = new Observer(service.machine, options as SimulateServiceOptions<AnyService>)
+  const reads = new ReadCoverage(service)
+  const observer = new Observer(service.machine, reads, options as SimulateServiceOptions<AnyService>)
   const clusterOptions = createClusterOptions(options, observer)
 
   // Stays undefined if the nodes fail to start.
   let run: Run<S> | undefined
   try {
-    const initialBuild = plan.isUpgraded ? findPreviousBuild(service) : service
+    const initialBuild = plan.isUpgraded ? findPreviousBuild(service) : reads.service
     return await ServiceCluster.run<Machine, SimulationResult>(initialBuild, clusterOptions, (cluster) => {
-      run = new Run({ cluster, service, options, plan, observer })
+      run = new Run({ cluster, service: reads.service, options, plan, observer })
       return run.play()
     })
   } catch (error) {
