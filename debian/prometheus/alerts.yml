@@ -138,6 +138,15 @@ groups:
           summary: A setting was rejected, so its previous value still holds.
           hint: '"quorate status" names the setting and the reason. Correct its value.'
 
+      - alert: QuorateEffectsUnhandled
+        expr: max without (instance) (quorate_problems{code="effects-unhandled"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Effects are waiting, and no present node has a handler for them.
+          hint: '"quorate status" names the effect. Start a node that performs it, or add its handler to the service.'
+
       - alert: QuorateJobFailing
         expr: max without (instance) (quorate_problems{code="job-failing"}) > 0
         for: 15m
@@ -194,7 +203,7 @@ groups:
         expr: >-
           max without (instance) (quorate_problems{
             critical="false",
-            code!~"link-down|wrong-clock|clocks-disagree|memory-full|memory-nearly-full|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
+            code!~"link-down|wrong-clock|clocks-disagree|memory-full|memory-nearly-full|store-full|store-nearly-full|setting-rejected|effects-unhandled|job-failing|job-unrunnable|job-overdue"
           }) > 0
         for: 15m
         labels:

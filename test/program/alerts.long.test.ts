@@ -234,6 +234,17 @@ testIncident(
   ['QuorateLinkDown'],
 )
 
+testIncident(
+  'effects without a handler',
+  (nodes) => {
+    for (const { service } of nodes.nodes) {
+      service.addProblems(() => [{ code: 'effects-unhandled', message: '', hint: '' }])
+    }
+  },
+  'effects-unhandled',
+  ['QuorateEffectsUnhandled'],
+)
+
 const withoutDisks = { optionsOf: () => ({ storage: undefined }) }
 
 test('two voters that lose their state: QuorateDataMissing, QuorateNoQuorum', async () => {

@@ -44,6 +44,7 @@ const subjectsByCode = new Map<string, readonly Subject[]>(
     'idempotency-full': toSubjects('settings', 'limits.stateBytesMax'),
     'timers-late': [allNodes],
     'timers-postponed': [{ title: 'State', segments: ['state'] }],
+    'effects-unhandled': [{ title: 'State', segments: ['state'] }],
     'share-full': toSubjects('settings', 'store.bytesPerClientMax'),
     'locks-full': [{ title: 'Locks', segments: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
     restored: [{ title: 'Jobs', segments: ['jobs'] }],

@@ -15,6 +15,7 @@ import { voterSettings } from '../admin/members/plan.ts'
 import { measure } from '../admin/monitoring/metrics.ts'
 import { mountAdmin } from '../admin/service.ts'
 import { readValue } from '../admin/settings/fields.ts'
+import { createEffectCheck } from '../admin/status/effects.ts'
 import { watchMemory } from '../admin/status/memory.ts'
 import type { Timeline } from '../admin/status/timeline.ts'
 import { createTimerCheck } from '../admin/status/timers.ts'
@@ -179,6 +180,7 @@ async function startServices<M extends Machine>(components: Components): Promise
   watchCredentials(rootNode, endpoint)
   watchMemory(rootNode)
   rootNode.addProblems(createTimerCheck(replica))
+  rootNode.addProblems(createEffectCheck(replica))
 
   // The settings can only start now that every service has declared its own.
   components.settings.start()

@@ -180,6 +180,44 @@ test('an effect goes to the least busy worker, and waits while all workers are f
   assert.equal(group.workers(), { a: 2, d: 3, e: 2 }, 'f must not start, because effectsMax is 3')
 })
 
+test('an entry reports the effects that failed for good, but no retries, successes or stops', () => {
+  const group = new Group()
+  group.offer(2, 1, 0)
+  const failed = { status: 'failed', error: 'no' } as const
+  const start = (job: string) => {
+    group.submit(1, 'run', job)
+    return group.effect(job)
+  }
+
+  assert.equal(group.settle(start('a'), done(1)).failedEffects, [])
+  assert.equal(group.settle(start('a'), failed, 0).failedEffects, [])
+  assert.equal(group.settle(group.effect('a'), failed).failedEffects, ['run'])
+  assert.equal(group.settle(start('a'), { status: 'timed-out' }).failedEffects, ['run'])
+  assert.equal(group.settle(start('faulty'), failed).failedEffects, ['run'])
+
+  const stopped = start('a')
+  group.submit(1, 'stop', 'a')
+  assert.equal(group.settle(stopped, failed).failedEffects, [])
+
+  start('lost')
+  assert.equal(group.wait(leaseMs).failedEffects, ['run'])
+})
+
+test('the counts by name survive rollbacks, copies and snapshots', () => {
+  const group = new Group()
+  for (const job of ['a', 'b']) group.submit(1, 'run', job)
+  group.submit(1, 'spoil', 'a')
+  group.submit(1, 'print', 'c')
+  group.submit(1, 'stop', 'c')
+  const { replicated } = group
+
+  assert.equal([...replicated.effects.countsByName], [['run', 2]])
+  assert.equal([...replicated.effects.copy().countsByName], [['run', 2]])
+
+  replicated.restore(replicated.snapshot())
+  assert.equal([...replicated.effects.countsByName], [['run', 2]])
+})
+
 test('a command that starts too many effects is rejected', () => {
   const group = new Group()
 

@@ -40,6 +40,9 @@ type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | keyof Plac
 interface EndedEffect {
   readonly effect: Effect
   readonly outcome: Uint8Array
+
+  /** True if the outcome is neither `done` nor `stopped`. */
+  readonly hasFailed: boolean
 }
 
 export interface SavedEffects {
@@ -81,6 +84,9 @@ export class Effects {
   readonly #workers: Workers
   #startedCount: number
 
+  /** Number of effects of each name. It has no zeros. */
+  readonly #countsByName = new Map<string, number>()
+
   /**
    * The effects that ended during the current entry. `doneCalls` shares this array with its result, so it
    * must be modified in place until all of those calls have run.
@@ -103,6 +109,11 @@ export class Effects {
   /** Estimated memory that the effects use. */
   get bytes(): number {
     return this.#byKey.bytes
+  }
+
+  /** Number of effects of each name that has any. */
+  get countsByName(): ReadonlyMap<string, number> {
+    return this.#countsByName
   }
 
   /** Next cluster time at which a lease expires or an effect can be assigned, or `Infinity`. */
@@ -129,6 +140,11 @@ export class Effects {
     return this.#workers.get(incarnation)
   }
 
+  /** Returns whether a member offers to perform effects of this name, whatever its labels, load or drain. */
+  isOffered(name: string): boolean {
+    return this.#workers.all().some(({ isMember, effects }) => isMember && Object.hasOwn(effects, name))
+  }
+
   /** Returns the effects that are assigned to the workers on a node, oldest first. */
   performedOn(nodeid: number): readonly Effect[] {
     const keys = this.#workers.all().flatMap((worker) => (worker.nodeid === nodeid ? worker.keys : []))
@@ -150,6 +166,7 @@ export class Effects {
     copy.#byKey.copyFrom(this.#byKey)
     copy.#waiting.copyFrom(this.#waiting)
     copy.#workers.copyLoadsFrom(this.#workers)
+    for (const [name, count] of this.#countsByName) copy.#countsByName.set(name, count)
     copy.#ended = [...this.#ended]
     return copy
   }
@@ -247,6 +264,11 @@ export class Effects {
    */
   doneCalls(): CommandSource {
     return new DoneCalls(this, this.#ended)
+  }
+
+  /** Returns the name of each effect that has failed for good in this entry. Call it before `removeEnded`. */
+  listFailed(): readonly string[] {
+    return this.#ended.filter(({ hasFailed }) => hasFailed).map(({ effect }) => effect.name)
   }
 
   /** Cleans up after `doneCalls`, removing any effect that a rollback put back because its `done` threw. */
@@ -356,8 +378,9 @@ export class Effects {
 
     // If the work succeeded despite being stopped, `done` still receives its result.
     const finalOutcome = effect.isStopped && outcome.status !== 'done' ? { status: 'stopped' } : outcome
+    const hasFailed = finalOutcome.status !== 'done' && finalOutcome.status !== 'stopped'
     this.journal.record(() => this.#ended.pop())
-    this.#ended.push({ effect: ended, outcome: encode(finalOutcome) })
+    this.#ended.push({ effect: ended, outcome: encode(finalOutcome), hasFailed })
   }
 
   #setEnded(ended: EndedEffect[]): void {
@@ -384,13 +407,25 @@ export class Effects {
   }
 
   #addToIndexes(effect: Effect): void {
+    this.#adjustCount(effect, 1)
     if (isWaiting(effect)) this.#waiting.add(effect)
     if (isAssigned(effect)) this.#workers.adjustLoad(effect.worker, effect, 1)
   }
 
   #removeFromIndexes(effect: Effect): void {
+    this.#adjustCount(effect, -1)
     if (isWaiting(effect)) this.#waiting.delete(effect)
     if (isAssigned(effect)) this.#workers.adjustLoad(effect.worker, effect, -1)
+  }
+
+  #adjustCount({ name }: Effect, delta: 1 | -1): void {
+    const count = (this.#countsByName.get(name) ?? 0) + delta
+
+    if (count === 0) {
+      this.#countsByName.delete(name)
+    } else {
+      this.#countsByName.set(name, count)
+    }
   }
 
   #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {

@@ -38,6 +38,9 @@ const nothingToComplete: Completion = () => none
 const clockSetbackToleranceMs = 1000
 
 export class EntryRunner {
+  /** The name of each effect that has failed for good in this entry. */
+  failedEffects: readonly string[] = none
+
   readonly #machine: Machine
   readonly #group: GroupState
   readonly #application: ApplicationState
@@ -194,7 +197,10 @@ export class EntryRunner {
     effects.endLeases(context.now)
 
     const doneCalls = effects.doneCalls()
-    if (doneCalls.count > 0) yield* this.#callMachine(doneCalls)
+    if (doneCalls.count > 0) {
+      yield* this.#callMachine(doneCalls)
+      this.failedEffects = effects.listFailed()
+    }
 
     // Each effect is removed before its `done` runs, but the rollback puts it back if `done` throws.
     effects.removeEnded()

@@ -62,6 +62,9 @@ export interface Applied {
   /** Errors that functions of the machine threw. Their changes were undone. */
   readonly failures: readonly MachineFailure[]
 
+  /** The name of each effect that ended as `failed`, `timed-out` or `lost`. */
+  readonly failedEffects: readonly string[]
+
   /** The settings that were reset to their defaults. Present only if the entry switched versions. */
   readonly resetSettings?: readonly ResetSetting[]
 }
@@ -410,7 +413,8 @@ export class ReplicatedState<State = unknown> {
     this.#history?.recordEntry(this, context.events)
 
     pacer.endEntry()
-    return { outcomes, events: context.events, failures: context.failures }
+    const { events, failures } = context
+    return { outcomes, events, failures, failedEffects: runner.failedEffects }
   }
 
   /** Computes the time, seed and revisions with which an entry runs. */

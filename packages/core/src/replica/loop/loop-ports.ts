@@ -74,6 +74,9 @@ export interface LoopListener {
   /** One of the machine's functions threw an error at this entry, and its changes were undone. */
   machineFailed(index: Index, failure: MachineFailure): void
 
+  /** An effect with this name has failed for good in the entry that was just applied. */
+  effectFailed?(name: string): void
+
   /**
    * A new version of the machine rejected the values of these settings, so they have their defaults again.
    */

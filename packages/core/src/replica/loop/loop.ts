@@ -426,12 +426,17 @@ export class Loop {
       if (this.#pacer.isSliceOver) yield
       if (this.replicated.isMigratedBy(body)) this.#prepareToBlock('migration')
 
-      const { events, failures, resetSettings } = yield* applier.apply(index, body, this.#pacer)
+      const { events, failures, failedEffects, resetSettings } = yield* applier.apply(
+        index,
+        body,
+        this.#pacer,
+      )
       if (body.type === 'commands') this.appliedCommands += body.count
       this.compaction?.recordApplied(measureEntry({ body, payload }), this.replicated.versions.machine)
 
       if (events.length > 0) this.#listener.emitted(index, events)
       for (const failure of failures) this.#listener.machineFailed(index, failure)
+      for (const name of failedEffects) this.#listener.effectFailed?.(name)
       if (resetSettings !== undefined) this.#listener.settingsReset?.(resetSettings)
       this.#reportSlowCall(index)
 

@@ -39,7 +39,32 @@ export function measure(
     polls: ['Long polls of this node without a response', () => openCalls.count('poll')],
   })
 
+  measureEffects(metrics, replica)
   measureProblems(metrics, listProblems)
+}
+
+function measureEffects(registry: Registry, { admin }: Replica): void {
+  new Gauge({
+    name: 'quorate_effects_open',
+    help: 'Effects of the group that are waiting or running',
+    labelNames: ['name'],
+    registers: [registry],
+    collect() {
+      this.reset()
+      for (const { name, open } of admin.countEffects()) this.set({ name }, open)
+    },
+  })
+
+  new Counter({
+    name: 'quorate_effects_failed_total',
+    help: 'Effects of the group whose last attempt failed, timed out or was lost',
+    labelNames: ['name'],
+    registers: [registry],
+    collect() {
+      this.reset()
+      for (const { name, failed } of admin.countEffects()) this.inc({ name }, failed)
+    },
+  })
 }
 
 function countPresentVoters({ status: { voters, members } }: Replica): number {
