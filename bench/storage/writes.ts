@@ -18,6 +18,7 @@ const record: StorageRecord = {
   storeId: 1 as StorageRecord['storeId'],
   source: 1 as StorageRecord['source'],
   group: null,
+  replacedAtMs: null,
   voters: { nodeids: [1, 2, 3], policy: 'majority' },
   promised: ballot,
   epoch: { ballot, participants: [] },

@@ -6,7 +6,6 @@ import {
   defineMachine,
   type EntryBody,
   encodeCommand,
-  noBallot,
   ReplicatedState,
 } from '@quorate/core/internal/simulation'
 import { createSeat, type Seat, seatKey } from '../support/seats.ts'
@@ -49,7 +48,7 @@ export class BoxOffice {
     this.#apply({
       type: 'view',
       ballot: { number: 1, nodeid: 1, incarnation: origin },
-      group: { random: 1, generation: noBallot, replaced: [] },
+      group: { random: 1, origin: 1, startedMs: 0 },
       voters: { nodeids: [1], policy: 'majority' },
       participants: [{ ...member, role: 'voter', storeId: 1 as never }],
       members: [member],

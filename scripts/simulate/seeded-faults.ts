@@ -8,6 +8,7 @@ import { runJobs, type SettingChoice } from '@quorate/testkit/internal/simulatio
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
 import { faultsInLoop } from '../../packages/core/seeded-faults/loop.ts'
+import { faultsInRecoveredRecord } from '../../packages/core/seeded-faults/recovery.ts'
 import { faultsInMachine } from '../../packages/core/seeded-faults/time.ts'
 import { faultsInViews } from '../../packages/core/seeded-faults/views.ts'
 import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
@@ -82,10 +83,18 @@ async function play(
 }
 
 /**
- * Simulated replicas run no effects and use the unmodified machine and transport, so only tests can notice faults there.
+ * Simulated replicas run no effects and use the unmodified machine, transport and recovery, so only tests can
+ * notice faults there.
  */
-const isSimulated = (fault: SeededFault): boolean =>
-  !(fault in faultsInEffects || fault in faultsInMachine || fault in faultsInLoop || fault in faultsInViews)
+const unsimulatedFaults = {
+  ...faultsInEffects,
+  ...faultsInMachine,
+  ...faultsInLoop,
+  ...faultsInViews,
+  ...faultsInRecoveredRecord,
+}
+
+const isSimulated = (fault: SeededFault): boolean => !(fault in unsimulatedFaults)
 
 const createJob = (fault: SeededFault): Job => ({
   type: 'fault',
@@ -113,7 +122,7 @@ export const faultsWithoutTest: readonly SeededFault[] = seededFaultNames.filter
 /** Some faults show only with certain settings. Each pattern matches the names of such faults. */
 const settings: readonly (readonly [RegExp, SettingChoice])[] = [
   [/^(quorum|alone|fencing|hand-over)-/, { policy: 'votequorum' }],
-  [/generation|^sibling|^archived/, { operator: 'hasty' }],
+  [/retire|^replaced-/, { operator: 'hasty' }],
   [/^unable|trial/, { upgrade: true }],
   [/stranger/, { strangers: 2 }],
 ]

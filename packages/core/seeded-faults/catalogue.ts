@@ -7,6 +7,7 @@ import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
 import type { FaultyRule, SourceEdit } from './faulty-rule.ts'
 import { faultsInLoop } from './loop.ts'
+import { faultsInRecoveredRecord, faultsInRecovery } from './recovery.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
 import { faultsInViews } from './views.ts'
@@ -15,6 +16,8 @@ import { faultsInVoters } from './voters.ts'
 const catalogue = {
   ...faultsInRounds,
   ...faultsInVoters,
+  ...faultsInRecovery,
+  ...faultsInRecoveredRecord,
   ...faultsInEpochs,
   ...faultsInTime,
   ...faultsInMachine,

@@ -18,6 +18,7 @@ interface Modules {
   readonly 'machine/state/replicated-state.ts': typeof import('../src/machine/state/replicated-state.ts')
   readonly 'ports/view-merger.ts': typeof import('../src/ports/view-merger.ts')
   readonly 'protocol/engine.ts': typeof import('../src/protocol/engine.ts')
+  readonly 'protocol/new-group.ts': typeof import('../src/protocol/new-group.ts')
   readonly 'replica/loop/loop.ts': typeof import('../src/replica/loop/loop.ts')
   readonly 'replica/open/open-replica.ts': typeof import('../src/replica/open/open-replica.ts')
 }

@@ -216,14 +216,14 @@ export const faultsInMachine = {
   },
   'revisions-borrowed': {
     rule: 'R10.7',
-    fault: 'Each force takes revisions from the future, which a later restore uses again.',
+    fault: 'Each recovery takes revisions from the future, which a later restore uses again.',
     file: 'machine/state/revisions.ts',
     text: 'isClockWrong ? lostRevisionsMax : 0',
     becomes: 'lostRevisionsMax',
   },
   'revisions-trust-clock': {
     rule: 'R10.7',
-    fault: 'A force on a host whose clock was reset uses the revisions of lost entries again.',
+    fault: 'A recovery on a host whose clock was reset uses the revisions of lost entries again.',
     file: 'machine/state/revisions.ts',
     text: 'isClockWrong ? lostRevisionsMax : 0',
     becomes: '0',

@@ -22,8 +22,7 @@ export type QuorateErrorCode =
   /** This replica has no quorum, or is still catching up, so it cannot serve linearizable reads. */
   | 'NoQuorum'
   /**
-   * `changeVoters` or `force` would do harm, or cannot succeed in the group's current state. The message says
-   * why.
+   * `changeVoters` or `recover` would do harm, or cannot succeed in the current state. The message says why.
    */
   | 'Rejected'
   /** The call's deadline passed. */

@@ -24,6 +24,7 @@ export { formRing, type Packet } from './in-process/ring.ts'
 
 export type { Input } from './protocol/input.ts'
 export type { Log } from './protocol/log.ts'
+export { buildRecoveredRecord } from './protocol/new-group.ts'
 export type { Notice, Output } from './protocol/output.ts'
 export { findConflict } from './protocol/round/strangers.ts'
 export { awaitsVote, classifyHandOver } from './protocol/round/votequorum.ts'
@@ -36,7 +37,9 @@ export type { Chain, EntryBody, Index } from './model/entry.ts'
 export {
   allVoters,
   electorates,
+  type GroupId,
   isMajority,
+  replaces,
   sameNodes,
   sameVoters,
   unite,

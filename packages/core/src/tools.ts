@@ -17,3 +17,4 @@ export {
   type UpgradeCheck,
   upTo,
 } from './replica/stored/offline-tools.ts'
+export { planRecovery } from './replica/stored/recover.ts'

@@ -58,6 +58,7 @@ export function folderSuite(name: string): Test<{ folder: TestFolder }> {
 export const record = (commit: number): StorageRecord => ({
   storeId: 7 as StorageRecord['storeId'],
   group: null,
+  replacedAtMs: null,
   voters: { nodeids: [1, 2, 3], policy: 'majority' },
   promised: { number: commit, nodeid: 1, incarnation: 0 },
   epoch: { ballot: { number: commit, nodeid: 1, incarnation: 0 }, participants: [] },

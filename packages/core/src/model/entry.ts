@@ -61,7 +61,7 @@ export interface ViewBody {
   readonly type: 'view'
   readonly ballot: Ballot
 
-  /** Changes when an operator forces a round, or restores a backup (R5.30, R5.35). */
+  /** Changes when an operator recovers the group or restores a backup (R5.35, R5.57). */
   readonly group: GroupId
 
   readonly voters: VoterSet

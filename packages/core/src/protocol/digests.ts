@@ -54,7 +54,7 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
   const { group, index, format, digest, source } = message
   if (state.group === null || sameProcess(from, state.self)) return
 
-  // Digests are comparable only within one format (R13.7) and one generation of the group (R13.2).
+  // Digests are comparable only within one format (R13.7) and one group (R13.2).
   if (format !== digestFormat || !sameGroup(group, state.group)) return
 
   repeatIfDifferent(state, index, digest)

@@ -3,6 +3,7 @@
 // different copy of @quorate/core.
 
 import type { Clock } from '../ports/clock.ts'
+import type { Stored } from '../ports/storage.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
@@ -36,5 +37,10 @@ export class ReplicaInternals {
    */
   get clock(): Clock {
     return this.#runtime.options.clock
+  }
+
+  /** Like `replica.admin.capture`, but needs no quorum, and so may miss confirmed writes. */
+  captureApplied(): Stored {
+    return this.#runtime.captureApplied()
   }
 }

@@ -82,7 +82,7 @@ type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
 export class Replica<M extends Machine = Machine> implements BoundReplica<M>, AsyncDisposable {
   readonly submit: Commands<M>
 
-  /** Calls for operators: drains, upgrades, voter changes, recovery, tuning and diagnostics. */
+  /** Calls for operators: drains, upgrades, voter changes, tuning and diagnostics. */
   readonly admin: ReplicaAdmin
 
   /**

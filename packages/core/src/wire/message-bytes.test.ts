@@ -198,7 +198,7 @@ const invalidFields: Readonly<Record<string, InvalidField>> = {
   'an index above 2^52': { at: ['ack', 1], invalid: 2 ** 52 + 1, valid: 2 ** 52 },
   'a ring number that is not a bigint': { at: ['prepare', 1], invalid: [1, 5], valid: [1, 5n] },
   'a negative ring number': { at: ['prepare', 1], invalid: [1, -5n], valid: [1, 5n] },
-  'a group id of 0': { at: ['prepare', 3], invalid: [0, [0, 0, 0], []], valid: [1, [0, 0, 0], []] },
+  'a group id of 0': { at: ['prepare', 3], invalid: [0, 1, 0], valid: [1, 1, 0] },
   'no voters': { at: ['prepare', 4], invalid: [[], 0, null], valid: [[1], 0, null] },
   'voters in descending order': { at: ['prepare', 4], invalid: [[2, 1], 0, null], valid: [[1, 2], 0, null] },
   'a voter named twice': { at: ['prepare', 4], invalid: [[1, 1], 0, null], valid: [[1, 2], 0, null] },

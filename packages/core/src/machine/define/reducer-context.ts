@@ -33,15 +33,15 @@ export interface Context<
   readonly index: Index
 
   /**
-   * A safe integer that increases with every command, even if the group starts over or an operator forces it
-   * to continue. Revisions are not consecutive. Use one as a fencing token, or as the version of the data
-   * that the command changes.
+   * A safe integer that increases with every command, even if the group starts over or an operator recovers
+   * it. Revisions are not consecutive. Use one as a fencing token, or as the version of the data that the
+   * command changes.
    */
   readonly revision: number
 
   /**
-   * The first `revision` since the group was started, forced or restored. Commands before it may have been
-   * lost.
+   * The first `revision` since the group was started, recovered or restored. Commands before it may have
+   * been lost.
    */
   readonly firstRevision: number
 

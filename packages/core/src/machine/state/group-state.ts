@@ -24,7 +24,7 @@ import { type GroupMember, SessionTable } from './sessions.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
 
 export interface GroupState {
-  /** Identifies the group and its generation; `null` before the first VIEW entry. */
+  /** The group of the last VIEW entry; `null` before the first VIEW entry. */
   id: GroupId | null
 
   /** Index of the last applied entry. */
@@ -36,7 +36,7 @@ export interface GroupState {
   /** Highest revision that has been handed out. */
   revision: number
 
-  /** The first revision since the group was started, forced or restored. */
+  /** The first revision since the group was started, recovered or restored. */
   firstRevision: number
 
   timeOfDay: TimeOfDay

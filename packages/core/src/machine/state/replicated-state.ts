@@ -142,7 +142,7 @@ export class ReplicatedState<State = unknown> {
     return this.#group.index
   }
 
-  /** Identifies the group and its generation; `null` before the first VIEW entry. */
+  /** The group of the last VIEW entry; `null` before the first VIEW entry. */
   get groupId(): GroupId | null {
     return this.#group.id
   }
@@ -425,7 +425,7 @@ export class ReplicatedState<State = unknown> {
     const timeOfDay = timeOfDayAfter(group.timeOfDay, body)
 
     let { revision, firstRevision } = group
-    if (startsGeneration(group, body)) {
+    if (startsGroup(group, body)) {
       revision = skipRevisions(group, nowMs, nowMs + timeOfDay.offsetMs)
       firstRevision = revision + 1
     }
@@ -514,7 +514,7 @@ function seedAfter(seed: number, { ballot, participants }: ViewBody): number {
   return digest === 0 ? 1 : digest
 }
 
-/** Returns whether this is the first entry of a new, forced or restored group. */
-function startsGeneration({ id }: GroupState, body: EntryBody): boolean {
+/** Returns whether this is the first entry of a new, recovered or restored group. */
+function startsGroup({ id }: GroupState, body: EntryBody): boolean {
   return body.type === 'view' && (id === null || !sameGroup(id, body.group))
 }

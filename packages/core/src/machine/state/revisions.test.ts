@@ -1,4 +1,4 @@
-// Revisions in groups that are forced and restored (R10.7).
+// Revisions in groups that are recovered and restored (R10.7).
 
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -27,9 +27,9 @@ const yearMs = 365 * 24 * 60 * minuteMs
  */
 function start(State = ReplicatedState) {
   const replicated = new State(machine)
-  const install = (generation: number, afterMs: number, aheadMs = 0): number => {
+  const install = (recoveries: number, afterMs: number, aheadMs = 0): number => {
     const clocks = [{ nodeid: 1, aheadMs }]
-    const body = view({ participants: [process(1)], generation, timeMs: startMs + afterMs, clocks })
+    const body = view({ participants: [process(1)], recoveries, timeMs: startMs + afterMs, clocks })
     replicated.apply(replicated.index + 1, body, incarnation(1))
     return replicated.state.revision
   }
@@ -38,16 +38,16 @@ function start(State = ReplicatedState) {
   return { replicated, install }
 }
 
-test('revisions start at the time in microseconds, and jump to it only in a new generation', () => {
+test('revisions start at the time in microseconds, and jump to it only after a recovery', () => {
   const { replicated, install } = start()
 
-  const offsets = [0, 7, 7].map((generation, index) =>
-    [install(generation, index + 1), replicated.state.firstRevision].map(
+  const offsets = [0, 1, 1].map((recoveries, index) =>
+    [install(recoveries, index + 1), replicated.state.firstRevision].map(
       (revision) => revision - 1000 * startMs,
     ),
   )
 
-  // Each row is [revision, firstRevision], relative to the start. Generation 7 starts after 2 ms, or 2,000
+  // Each row is [revision, firstRevision], relative to the start. The recovery comes after 2 ms, or 2,000
   // microseconds.
   equal(offsets, [
     [2, 1],
@@ -58,7 +58,7 @@ test('revisions start at the time in microseconds, and jump to it only in a new 
 
 testRule(
   test,
-  'revisions increase across every sequence of forces and restores',
+  'revisions increase across every sequence of recoveries and restores',
   'revisions-borrowed',
   (State) => {
     // The clocks may have been wrong when the group started. They are right from the backup on.
@@ -89,10 +89,10 @@ test('revisions follow the time of day, even if cluster time has lost a year', (
 
 testRule(
   test,
-  'a force skips the lost revisions even if the clock was reset',
+  'a recovery skips the lost revisions even if the clock was reset',
   'revisions-trust-clock',
   (State) => {
-    // If the clock cannot be trusted, a force skips 2 ** 32 revisions.
+    // If the clock cannot be trusted, a recovery skips 2 ** 32 revisions.
     ok(start(State).install(1, 0, -yearMs) > 1000 * startMs + 4e9)
   },
 )

@@ -1,5 +1,4 @@
-// Chooses where revisions continue when a group is created, forced to continue or restored from a backup
-// (R10.7).
+// Chooses where revisions continue when a group is created, recovered or restored from a backup (R10.7).
 //
 // Revisions serve as fencing tokens, so they must keep increasing even though such a group may have lost
 // entries, and cannot know which revisions those used. The clock provides an upper bound: no group applies a

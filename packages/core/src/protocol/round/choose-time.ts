@@ -79,8 +79,8 @@ function combineEstimates(voterSet: VoterSet, readings: readonly Reading[]): num
   const survivors = inLatestEpoch.filter(hasKeptRunning)
   if (survivors.length > 0) return Math.min(lowMedian(survivors), agreedMax(estimates))
 
-  // Otherwise, go no further than the time that a quorum has reached (R11.8). A forced epoch may not have a
-  // quorum, in which case all of its voters must have reached the time.
+  // Otherwise, go no further than the time that a quorum has reached (R11.8). With `votequorum`, the
+  // present voters may be no majority, in which case all of them must have reached the time.
   const earliestMs = Math.min(...voterReadings.map(estimateOf))
   const confirmedMs = Math.max(agreedMin(estimates), earliestMs)
 

@@ -107,6 +107,7 @@ export function noQuorum(status: ParticipationStatus): QuorateError {
 }
 
 export function explainNotPrimary({ obstacle, members, catchingUp }: ParticipationStatus): string {
+  if (obstacle?.reason === 'replaced') return describeObstacle(obstacle)
   if (members.length === 0) {
     return 'the local daemon is down, or has not reported any members yet. Check that it is running'
   }

@@ -52,6 +52,7 @@ function setUp() {
   const participation = new Participation({
     clock,
     timeouts: () => ({ noQuorumMs: 1000 }),
+    isRetired: () => false,
     isTransitional: () => false,
     fetched: () => ({ bytes: 0, donor: null }),
     publish(name, event) {

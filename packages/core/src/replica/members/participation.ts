@@ -32,6 +32,9 @@ interface ParticipationOptions {
    */
   isTransitional(): boolean
 
+  /** Returns true if a later group has replaced this replica's (R5.60). */
+  isRetired(): boolean
+
   /** Called when the grace period expires, and reads must fail. */
   onQuorumLost(): void
 
@@ -56,15 +59,13 @@ export class Participation {
   /** True from the moment the replica discards its state until it is primary again. */
   isStartingOver = false
 
-  /** The obstacle to a new epoch, if the replica knows. */
-  obstacle: Obstacle | null = null
-
   /** Progress while the replica is fetching missing entries; otherwise `null`. */
   catchingUp: ReplicaEventMap['catching-up'] | null = null
 
   readonly #options: ParticipationOptions
   readonly #readyWaiters = new Set<(error?: QuorateError) => void>()
   #appliedIndex: Index = 0
+  #reportedObstacle: Obstacle | null = null
 
   /** Index of the last entry before the adopted epoch; `null` while the replica is not in an epoch. */
   #epochBase: Index | null = null
@@ -86,6 +87,14 @@ export class Participation {
   constructor(options: ParticipationOptions) {
     this.#options = options
     this.#startGracePeriod()
+  }
+
+  /**
+   * The obstacle to a new epoch, if the replica knows. Obstacles last for one view, except that a retired
+   * replica is `replaced` even while it has no view.
+   */
+  get obstacle(): Obstacle | null {
+    return this.#options.isRetired() ? { reason: 'replaced' } : this.#reportedObstacle
   }
 
   /**
@@ -137,7 +146,7 @@ export class Participation {
         this.#leaveEpoch()
         break
       case 'obstacle':
-        this.obstacle = notice.obstacle
+        this.#reportedObstacle = notice.obstacle
         this.catchingUp = null
         publish('no-quorum', { obstacle: notice.obstacle })
         break
@@ -184,7 +193,7 @@ export class Participation {
 
     this.isStartingOver = true
     this.catchingUp = null
-    this.obstacle = null
+    this.#reportedObstacle = null
 
     this.#appliedIndex = 0
     this.#mayBeBehind = true
@@ -211,13 +220,13 @@ export class Participation {
 
   #changeMembers(members: readonly Member[]): void {
     this.members = members
-    this.obstacle = null
+    this.#reportedObstacle = null
     this.catchingUp = null
   }
 
   #enterEpoch(base: Index): void {
     this.#epochBase = base
-    this.obstacle = null
+    this.#reportedObstacle = null
 
     // After catching up, restart the grace period so that the group has time to commit the epoch's first
     // entry.
@@ -240,7 +249,7 @@ export class Participation {
     this.isPrimary = true
     this.isStartingOver = false
     this.isQuorumLost = false
-    this.obstacle = null
+    this.#reportedObstacle = null
     this.#cancelGracePeriod()
 
     this.#options.publish('quorum', {})
@@ -258,7 +267,7 @@ export class Participation {
     this.#mayBeBehind = true
 
     // There is an epoch to catch up with, so any earlier obstacle is gone.
-    this.obstacle = null
+    this.#reportedObstacle = null
 
     this.catchingUp = { from, to, ...this.#fetchedSince(this.#transferStart) }
     publish('catching-up', this.catchingUp)
@@ -305,7 +314,7 @@ export class Participation {
     this.isQuorumLost = true
 
     // If the obstacle is known, `no-quorum` has already been published.
-    if (this.obstacle === null) this.#options.publish('no-quorum', { obstacle: null })
+    if (this.#reportedObstacle === null) this.#options.publish('no-quorum', { obstacle: this.obstacle })
     this.#options.onQuorumLost()
   }
 }

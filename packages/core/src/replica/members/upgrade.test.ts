@@ -587,6 +587,7 @@ test('ready() resolves if a hold arrives while it waits for the switch', async (
     clock: systemClock,
     timeouts: () => ({ noQuorumMs: 60_000 }),
     fetched: () => ({ bytes: 0, donor: null }),
+    isRetired: () => false,
     isTransitional: () => !isHeld,
     publish() {},
     onQuorumLost() {},

@@ -7,6 +7,7 @@ import type { Machine } from '../../machine/define/machine.ts'
 import { MachineView } from '../../machine/history/machine-view.ts'
 import type { Storage } from '../../ports/storage.ts'
 import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../../ports/transport.ts'
+import { isFirstRecord } from '../../protocol/new-group.ts'
 import { onAbort } from '../calls/call-options.ts'
 import { type LoopStorage, withOwner } from '../loop/loop-storage.ts'
 import { Replica } from '../replica.ts'
@@ -14,6 +15,7 @@ import { policyAdvice } from '../reports/describe.ts'
 import { ReplicaRuntime, type RuntimeOptions } from '../runtime.ts'
 import { replayStored } from '../stored/offline-tools.ts'
 import { checkOwner, logAfterSnapshot } from '../stored/stored-state.ts'
+import { claimStorage } from './claim-storage.ts'
 import {
   badOpenOption,
   type CompleteOptions,
@@ -24,9 +26,6 @@ import {
 import { acquireVote, openingAborted } from './vote-lock.ts'
 
 type JoinOptions = Omit<RuntimeOptions, 'channel' | 'failureDetection'>
-
-/** `Storage` objects that were passed to a replica. It will close them, so they can never be used again. */
-const claimedStorage = new WeakSet<object>()
 
 /**
  * Opens a replica: loads its storage, joins the group and starts to take part.
@@ -54,7 +53,7 @@ const claimedStorage = new WeakSet<object>()
  */
 export async function openReplica<M extends Machine>(options: ReplicaOptions<M>): Promise<Replica<M>> {
   // This must stay outside the `try`, or we would close a `Storage` that another replica is using.
-  claimStorage(options?.storage)
+  claimStorage(options?.storage, 'openReplica')
 
   try {
     checkOptions(options)
@@ -67,6 +66,7 @@ export async function openReplica<M extends Machine>(options: ReplicaOptions<M>)
     const { storage } = completed
     const loopStorage = storage === null ? null : await loadStorage(storage, completed, nodeid)
     checkStoredPolicy(completed, loopStorage)
+    checkStoredRole(completed, loopStorage)
 
     const vote = await acquireVote(completed, nodeid)
     return await joinGroup({ ...completed, loopStorage, vote }, nodeid)
@@ -75,18 +75,6 @@ export async function openReplica<M extends Machine>(options: ReplicaOptions<M>)
     await options?.storage?.close?.()
     throw error
   }
-}
-
-function claimStorage(storage: Storage | undefined): void {
-  if (typeof storage !== 'object' || storage === null) return
-
-  if (claimedStorage.has(storage)) {
-    badOpenOption(
-      'this storage was already given to a replica, which uses it or has closed it. ' +
-        'Open a new storage for each call of openReplica',
-    )
-  }
-  claimedStorage.add(storage)
 }
 
 async function loadStorage(storage: Storage, options: CompleteOptions, nodeid: number): Promise<LoopStorage> {
@@ -115,6 +103,20 @@ function checkStoredPolicy({ voters }: CompleteOptions, storage: LoopStorage | n
     `the stored group has the policy ${record.voters.policy}, ` +
       `but this replica would use the policy ${voters.policy}. ` +
       `Give the policy of the stored group. ${policyAdvice}`,
+  )
+}
+
+/**
+ * Checks that the first replica of a recovered or restored group votes. As a learner, it could never start
+ * that group, but would still retire the old one (R5.58).
+ */
+function checkStoredRole({ role }: CompleteOptions, storage: LoopStorage | null): void {
+  const record = storage?.stored?.record
+  if (role !== 'learner' || record === undefined || !isFirstRecord(record)) return
+
+  badOpenOption(
+    "this storage was recovered or restored, so its replica is the group's first voter. " +
+      "Open it without role: 'learner'",
   )
 }
 

@@ -7,7 +7,6 @@ import {
   encodeCommand,
   type Incarnation,
   type Machine,
-  noBallot,
 } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -27,7 +26,7 @@ const machine = defineMachine({
 const view: EntryBody = {
   type: 'view',
   ballot: { number: 1, nodeid: 1, incarnation: origin },
-  group: { random: 1, generation: noBallot, replaced: [] },
+  group: { random: 1, origin: 1, startedMs: 0 },
   voters: { nodeids: [1], policy: 'majority' },
   participants: [{ nodeid: 1, pid: 100, incarnation: origin, role: 'learner', storeId: 0 }],
   members: [{ nodeid: 1, pid: 100, incarnation: origin }],

@@ -282,14 +282,19 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     })
   }
 
-  /** Repairs the nodes as well as their hosts and proxies, and waits until all nodes are up to date. */
-  override async repair(): Promise<void> {
+  /** Repairs the nodes as well as their hosts and proxies, and waits until all services have started. */
+  async startAll(): Promise<void> {
     this.#tcp.deadPorts.clear()
     for (const process of this.#processes.values()) process.continueTransport()
     for (const proxy of [this.balancer, ...this.proxies]) proxy.failure = null
     this.diskDelaysMs.clear()
     this.delayRing(0)
     await super.repair()
+  }
+
+  /** Like `startAll`, but also waits until all nodes are up to date. */
+  override async repair(): Promise<void> {
+    await this.startAll()
 
     const isUpToDate = ({ replica: { status } }: OpenNode<M>): boolean =>
       status.primary && status.catchingUp === null
