@@ -28,6 +28,9 @@ const knownFolders: readonly string[] = ['storage', unfinishedName, 'lock']
 /** A service that runs with `--dev` keeps its separate data in the same directory, under this prefix. */
 const devPrefix = 'dev-'
 
+/** A reset moves `storage` into a folder with this prefix (reset.ts). */
+export const oldDataPrefix = 'old-'
+
 const firstSegment = 1
 const firstBatch = 1
 
@@ -35,9 +38,17 @@ export function lockFolder(path: string): string {
   return join(path, 'lock')
 }
 
-/** Lists a directory without `lost+found`, which even a freshly formatted disk has. */
+/**
+ * Lists a directory without `lost+found`, which even a freshly formatted disk has, and without the data that
+ * was set aside by resets.
+ */
 export function listContents(path: string): string[] {
-  return readdirSync(path).filter((name) => name !== 'lost+found')
+  return readdirSync(path).filter((name) => name !== 'lost+found' && !name.startsWith(oldDataPrefix))
+}
+
+/** Returns the name of a file that no data directory has, if there is one. */
+export function findStrayFile(path: string): string | undefined {
+  return listContents(path).find((name) => !knownFolders.includes(name) && !name.startsWith(devPrefix))
 }
 
 export function isDataDirectory(path: string): boolean {
@@ -117,7 +128,7 @@ function listIfAccessible(folder: string): Dirent[] {
  * data directory they only cause a warning, because a stray file must not keep a replica from starting.
  */
 function checkForStrayFiles(path: string): void {
-  const stray = listContents(path).find((name) => !knownFolders.includes(name) && !name.startsWith(devPrefix))
+  const stray = findStrayFile(path)
   if (stray === undefined) return
 
   if (!isDataDirectory(path)) {

@@ -2,3 +2,5 @@
 
 export { checkBlocks } from './backup/check-backup.ts'
 export { openBackup } from './backup/read-backup.ts'
+export { checkResettable, resetStorage } from './reset.ts'
+export { checkDirectoryForRoot } from './root-access.ts'

@@ -13,17 +13,16 @@ import {
   rmSync,
   statSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { promisify, types } from 'node:util'
 import { checkSignalOption, QuorateError, type Storage } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/internal/tools'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
-import { listContents } from '../directory.ts'
+import { listContents, lockFolder } from '../directory.ts'
 import { syncPath } from '../disk.ts'
 import { openStorage } from '../open-storage.ts'
+import { checkPathForRoot } from '../root-access.ts'
 import type { LongWork } from './long-work.ts'
-
-const rootUid = 0
 
 /** Entries are written in batches of about this size, because larger writes would need too much memory. */
 const batchPayloadBytes = 1024 * 1024
@@ -37,7 +36,7 @@ interface EntryBatch {
  * Creates a data directory from a backup that has already been verified. A failed restore deletes the data
  * that it has written.
  *
- * @param path absolute path of the directory, which must be empty or missing
+ * @param path absolute path of the directory, which must be missing, or empty except for the old data of resets
  * @throws {QuorateError} `BadOption` if an option is invalid, the directory is not empty, or root would be
  * writing to another user's folder; any error of `openStorage`
  * @throws the signal's reason, if the signal fires
@@ -49,7 +48,10 @@ export async function restore(
   work: LongWork = {},
 ): Promise<NewGroup> {
   checkSignalOption(work)
-  checkSafeForRoot(path)
+  checkPathForRoot(
+    path,
+    'Restore as that user, or into a directory that belongs to root, like all folders above it',
+  )
   const group = newGroup(stored, options)
 
   const initialState = inspectTarget(path)
@@ -64,32 +66,9 @@ export async function restore(
     return group
   } catch (error) {
     if (existsSync(stagingFolder)) rmSync(stagingFolder, { recursive: true })
-    if (initialState === 'missing' && inspectTarget(path) === 'empty') rmdirSync(path)
+    if (initialState === 'missing' && isEmpty(path)) rmdirSync(path)
 
     throw toRestoreError(path, error)
-  }
-}
-
-/**
- * Keeps root from restoring anywhere below another user's folder. That user could replace part of the path
- * with a symbolic link, and so redirect root's writes to any file.
- */
-function checkSafeForRoot(path: string): void {
-  if (process.geteuid?.() !== rootUid) return
-
-  for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
-    if (!existsSync(folder)) continue
-
-    // If the folder is a link, both the link and its target must belong to root.
-    const owners = [lstatSync(folder).uid, statSync(folder).uid]
-    const otherUser = owners.find((uid) => uid !== rootUid)
-    if (otherUser !== undefined) {
-      throw new QuorateError(
-        'BadOption',
-        `${folder} belongs to user ${otherUser}, who could lead root to other files. ` +
-          'Restore as that user, or into a directory that belongs to root, like all folders above it',
-      )
-    }
   }
 }
 
@@ -98,7 +77,14 @@ function inspectTarget(path: string): 'missing' | 'empty' | 'occupied' {
   if (!existsSync(path)) return 'missing'
   if (!statSync(path).isDirectory()) throw wouldOverwriteError(`${path} is not a directory`)
 
-  return listContents(path).length === 0 ? 'empty' : 'occupied'
+  // A reset leaves an empty `lock` folder behind, which `moveIntoPlace` replaces.
+  const isUnusedLock = (name: string): boolean =>
+    join(path, name) === lockFolder(path) && isEmpty(lockFolder(path))
+  return listContents(path).every(isUnusedLock) ? 'empty' : 'occupied'
+}
+
+function isEmpty(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true && readdirSync(path).length === 0
 }
 
 async function fillStorage(

@@ -1,0 +1,60 @@
+// Keeps root from writing where another user has a say. That user could replace any part of the path with a
+// symbolic link, and so redirect root's writes to any file. The replica's user could also not read the files
+// that root creates.
+
+import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { QuorateError } from '@quorate/core'
+
+const rootUid = 0
+
+/**
+ * If this process runs as root, checks that `path` and all folders above it belong to root, as far as they
+ * exist.
+ *
+ * @param hint what to do instead, without a final period
+ * @throws {QuorateError} `BadOption` if another user owns one of them
+ */
+export function checkPathForRoot(path: string, hint: string): void {
+  if (process.geteuid?.() !== rootUid) return
+
+  for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
+    if (!existsSync(folder)) continue
+
+    // If the folder is a link, the link and the whole path to its target must belong to root.
+    const link = lstatSync(folder)
+    checkOwner(folder, link.uid, hint)
+    checkOwner(folder, statSync(folder).uid, hint)
+    if (link.isSymbolicLink()) checkPathForRoot(realpathSync(folder), hint)
+  }
+}
+
+/** Like `checkPathForRoot`, but also checks everything in the directory. */
+export function checkDirectoryForRoot(path: string, hint: string): void {
+  checkPathForRoot(path, hint)
+
+  const isRootInDirectory =
+    process.geteuid?.() === rootUid && existsSync(path) && statSync(path).isDirectory()
+  if (isRootInDirectory) checkContents(path, hint)
+}
+
+/** Checks each folder before it enters it, and follows no link. */
+function checkContents(folder: string, hint: string): void {
+  for (const name of readdirSync(folder)) {
+    const path = join(folder, name)
+
+    // `bigint` avoids the Node.js bug that is described at `deleteStaleSocket` in directory-lock.ts.
+    const stats = lstatSync(path, { bigint: true })
+    checkOwner(path, Number(stats.uid), hint)
+    if (stats.isDirectory()) checkContents(path, hint)
+  }
+}
+
+function checkOwner(path: string, uid: number, hint: string): void {
+  if (uid === rootUid) return
+
+  throw new QuorateError(
+    'BadOption',
+    `${path} belongs to user ${uid}, who could lead root to other files. ${hint}`,
+  )
+}
