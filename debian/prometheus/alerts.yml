@@ -27,13 +27,22 @@ groups:
           hint: Start the node, or restore the network to it. Run "quorate doctor" on its host.
 
       - alert: QuorateNoQuorum
-        expr: quorate_primary == 0 unless quorate_catching_up == 1
+        expr: quorate_primary == 0 unless quorate_catching_up == 1 unless quorate_replaced == 1
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is not part of a majority, and commits nothing."
           hint: Run "quorate status" on this host. Usually, you must start the nodes that it names, or restore the network.
+
+      - alert: QuorateReplaced
+        expr: quorate_replaced == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is out of service, because the group was recovered on another node."
+          hint: Run "quorate reset" on this host.
 
       - alert: QuorateCatchUpSlow
         expr: quorate_catching_up == 1
@@ -99,14 +108,14 @@ groups:
           severity: critical
         annotations:
           summary: Voters have started without their data, and the group waits so that it loses no confirmed change.
-          hint: '"quorate status" names the nodes. Check that their data directories are mounted before you force the group.'
+          hint: '"quorate status" names the nodes. Check that their data directories are mounted before you recover the group.'
 
       - alert: QuorateEntriesMayBeLost
-        expr: increase(quorate_warnings_total{notice=~"intact-minority|archived"}[1h]) > 0
+        expr: increase(quorate_warnings_total{notice=~"recovered|intact-minority|archived"}[1h]) > 0
         labels:
           severity: warning
         annotations:
-          summary: The group has continued without the log of some nodes, after a restore or "quorate force".
+          summary: The group has continued without the log of some nodes, after a restore or "quorate recover".
           hint: 'See "quorate events" on {{ $labels.instance }}, and check that no data is missing.'
 
   - name: quorate-services
@@ -190,7 +199,7 @@ groups:
       - alert: QuorateCriticalProblem
         expr: >-
           max without (instance) (quorate_problems{
-            critical="true", code!~"silent|no-quorum|catching-up|states-differ|lost-data"
+            critical="true", code!~"silent|no-quorum|catching-up|states-differ|lost-data|replaced"
           }) > 0
         for: 5m
         labels:

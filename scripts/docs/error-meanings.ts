@@ -20,17 +20,16 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   internal: 'The service has a bug. The log of the node has the details.',
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
   'majority-elsewhere':
-    'Missing nodes report a majority, so `force` would split the group. Restore the network instead.',
+    'Missing nodes report a majority, so `recover` would replace a working group. Restore the network instead.',
   'memory-full': 'The command would add to a state that has reached [its limit](../core/memory.md).',
   'metadata-full': "The group's identities and certificates have reached their limit.",
   'no-ca': 'TLS is not enabled, so there is no CA.',
   'last-copies': 'The playground wipes a node only while the two others are up.',
   'no-handlers': 'This node runs no jobs with handlers, because of its `--job-kinds`.',
   'node-unverified':
-    '`force`: a missing node responds, but its certificate or its response does not rule out a majority. Stop that node.',
+    '`recover`: a missing node responds, but its certificate or its response does not rule out a majority. Stop that node.',
   'no-page': 'The web page is not built.',
-  'no-quorum':
-    '503: this node has no majority. Ask another node, or read with `?stale=true`. 409: `force` would leave the group without a majority. The message suggests another command.',
+  'no-quorum': 'This node has no majority. Ask another node, or read with `?stale=true`.',
   'no-step': 'The playground has no tour, or a step of it is still running.',
   'no-such-entry': 'The node does not have this log entry, or no longer has it.',
   'no-such-file': 'The web page has no such file. Reload the page.',
@@ -53,12 +52,13 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',
   'wrong-node': 'The request is for another node. Send it to that node.',
-  rejected: 'The change of the voters or the `force` would do harm, or is unnecessary. The message says why.',
+  rejected:
+    'The change of the voters or the recovery would do harm, or is unnecessary. The message says why.',
+  replaced:
+    'The group was recovered on another node, so this node no longer shows its log. Ask another node.',
   'run-ended': 'The run has ended or was given up. Stop its handler.',
   'second-command': 'An operation tried to submit a second command. Do all changes in one reducer.',
-  siblings:
-    '`force`: the group was forced separately on several nodes. The message says how to choose one side.',
-  superseded: 'The group was upgraded, forced or restored since this event. Start the stream over.',
+  superseded: 'The group was upgraded, recovered or restored since this event. Start the stream over.',
   'tls-needed': 'Other hosts must use HTTPS.',
   'token-used': 'Another host used this join token.',
   'too-large': 'The keys and values of the request exceed `store.requestBytesMax`.',
@@ -77,9 +77,6 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'too-many-watches': "The client has too many of etcd's watches at this node.",
   'too-old': 'This node no longer has the entries after this event. Ask another node, or start over.',
   unauthorized: 'The token is missing, unknown, revoked or expired.',
-  unconfirmed:
-    '`force`: the group works, or would lose a voter or the data of a side. The message suggests a command, and says when to add `--yes`.',
-  undecided: 'The `force` command has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown, expired or revoked.',
   'unmanaged-cluster': '`quorate cluster` does not manage the corosync.conf of this node.',
   'version-too-new': 'The group has just switched to another version. Ask again.',
@@ -100,9 +97,7 @@ export const outageMeanings: Readonly<Record<string, string>> = {
     'Voters have started without their data, so confirmed changes may be missing. Check their mounts.',
   'no-response': 'The majority does not respond. A node has just died, or the group is overloaded.',
   'no-quorum': 'A majority of the voters is missing.',
-  'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
-  'no-voter': '`quorate force`: none of the new voters is present.',
-  siblings: 'The group was forced separately on several nodes. An operator must choose whose data to keep.',
+  replaced: 'The group was recovered on another node. Run `quorate reset` on this host.',
   strangers:
     'Some voters have another policy or list of voters, or belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',

@@ -29,7 +29,7 @@ ${formatResponses()}
 
 ### Outages
 
-These codes say why a node cannot commit. \`/healthz\` sends them with the status 503, and \`quorate force\` also with 409.
+These codes say why a node cannot commit. \`/healthz\` sends them with the status 503.
 [Incidents](../operations/incidents.md) says what to do.
 
 ${formatOutages()}

@@ -92,14 +92,6 @@ export interface AdminOperations {
     }): VotersResponse
     /** Reports that a node was switched off or reset. A false report can lose confirmed changes. */
     reportFenced(input: { readonly node: number; readonly atMs: number }): FencingOutcome
-    /** Continues without nodes that are lost for good. Only the operator's socket serves this. */
-    force(input: {
-      readonly missing?: readonly number[] | undefined
-      readonly voters?: readonly number[] | undefined
-      readonly logOf?: number | undefined
-      readonly split?: boolean | undefined
-      readonly yes?: boolean | undefined
-    }): ForcedGroup
   }
   readonly queries: {
     /** Describes the group as this node sees it, even without a majority. */
@@ -121,6 +113,8 @@ export interface AdminOperations {
     identities(input?: undefined): readonly IdentityInfo[]
     /** Shows whether a node is draining, and what work it has left. */
     getDrain(input: { readonly node: number }): DrainResponse
+    /** Checks whether the group should be recovered from this node. Only the operator's socket serves this. */
+    checkRecovery(input: { readonly voters?: readonly number[] | undefined }): RecoveryPlan
     /** Lists the settings of the group and of this node. */
     settings(input: { readonly prefix?: string | undefined }): readonly Setting[]
     /** Returns a setting. */
@@ -790,16 +784,6 @@ export type FolderItem =
       readonly count: number
     }
 
-/** A group after it was forced. */
-export interface ForcedGroup {
-  /** False if the order has taken effect, but the group has no majority yet. */
-  readonly primary: boolean
-  readonly members: readonly { readonly nodeid: number; readonly pid: number }[]
-  readonly voters: { readonly policy: string; readonly nodeids: readonly number[] }
-  /** How the missing nodes could still form a second group. */
-  readonly warnings: readonly string[]
-}
-
 /** An event in the group, as one node observed it. */
 export interface GroupEvent {
   /** Grows with each event of this node, and starts over when it restarts. */
@@ -1311,6 +1295,16 @@ export interface QuotaUse {
   readonly growth: number
   /** How much is left now. Negative if the quota is exceeded. */
   readonly room: number
+}
+
+/** What a recovery from one node would do. */
+export interface RecoveryPlan {
+  /** The last entry of this node's log, from which the group would continue. */
+  readonly index: number
+  /** The other nodes that run, and would need a reset if they have data. */
+  readonly running: readonly number[]
+  /** The nodes that could still continue the old group. */
+  readonly warnings: readonly string[]
 }
 
 /** A request that holds a lock or waits for it. */

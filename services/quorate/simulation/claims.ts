@@ -10,7 +10,7 @@ import { ServiceError } from '@quorate/client'
 export type Outcome = 'applied' | ServiceError['outcome']
 
 interface CheckOptions {
-  /** Set this after a forced round or a restore, both of which can lose confirmed commands. */
+  /** Set this after a recovery or a restore, both of which can lose confirmed commands. */
   readonly mayLoseConfirmed?: boolean
 }
 

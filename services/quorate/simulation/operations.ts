@@ -16,7 +16,7 @@ const exemptions: Readonly<Record<string, string>> = {
   '/commands/admin/createPageToken': needsPage,
   '/commands/admin/delegate': needsPage,
   '/commands/admin/endDelegation': needsPage,
-  '/commands/admin/force': "Only the operator's socket serves it. recovery.ts forces the replica instead",
+  '/queries/admin/checkRecovery': "Only the operator's socket serves it",
   '/commands/admin/reportFenced': 'It needs the votequorum policy, which the protocol simulation covers',
   '/commands/store/import': needsEtcd,
   '/commands/store/checkImport': needsEtcd,

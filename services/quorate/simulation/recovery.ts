@@ -1,5 +1,5 @@
-// Simulates disaster recovery. While clients are running, an operator either forces the group to continue
-// with a single node or restores it from a backup.
+// Simulates disaster recovery. While clients are running, an operator either recovers the group from a
+// single node or restores it from a backup.
 //
 // Both procedures lose confirmed commands, whose indexes the new log then reuses. No client may mix the two
 // histories: watches must start over, event streams must fail, and fencing tokens and revisions must keep
@@ -9,7 +9,7 @@ import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type ClientOptions, connect, LockClient, ServiceError, StoreClient } from '@quorate/client'
-import { MemoryDisk } from '@quorate/core'
+import { MemoryDisk, recover } from '@quorate/core'
 import { newGroup } from '@quorate/core/internal/tools'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
 import type { SimulationResult } from '@quorate/testkit'
@@ -28,7 +28,7 @@ type Recovery = (cluster: ServiceCluster, survivor: number) => Promise<void>
 
 type Ledger = ReturnType<typeof openLedger>
 
-const recoveries: Readonly<Record<string, Recovery>> = { force: forceGroup, restore: restoreGroup }
+const recoveries: Readonly<Record<string, Recovery>> = { recover: recoverGroup, restore: restoreGroup }
 
 /** With several writers, the new log can overtake the old one before every reader has reconnected. */
 const ledgerWriterCount = 3
@@ -56,18 +56,18 @@ async function recoverRepeatedly(scene: Scene): Promise<SimulationResult> {
   for (let round = 0; round < recoveryCount; round++) {
     await clock.advance(3_000 + random.below(10_000))
 
-    const [name, recover] = random.pick(Object.entries(recoveries))
+    const [name, rebuild] = random.pick(Object.entries(recoveries))
     const survivor = random.pick(cluster.nodes)
     cluster.note(`${name} with the data of node ${survivor}`)
     clients.count(`recovery ${name}`)
-    await recover(cluster, survivor)
+    await rebuild(cluster, survivor)
   }
 
   await clients.stopAndCheck()
   return { seeds: 1, steps: clock.steps, events: clients.counters, commands: {}, neverSucceeds: [] }
 }
 
-async function forceGroup(cluster: ServiceCluster, survivor: number): Promise<void> {
+async function recoverGroup(cluster: ServiceCluster, survivor: number): Promise<void> {
   const { clock, random } = cluster
   const missing = cluster.nodes.filter((nodeid) => nodeid !== survivor)
 
@@ -77,16 +77,22 @@ async function forceGroup(cluster: ServiceCluster, survivor: number): Promise<vo
   for (const nodeid of missing) cluster.kill(nodeid)
   await clock.advance(random.below(8_000))
 
-  await cluster.callNode(survivor, ({ replica }) => {
-    replica.admin.force({ missing, voters: [survivor] })
-    return replica.ready()
+  const recoveredDisk = await cluster.callNode(survivor, async ({ replica }) => {
+    const disk = await createDisk(replica.internals.captureApplied())
+    await recover(disk.open())
+    return disk
   })
+  cluster.loseDisk(survivor, recoveredDisk)
+
+  // One of the other hosts may come back with its old data. It retires, until the operator resets it.
+  const withOldData = random.oneIn(2) ? random.pick(missing) : null
+  for (const nodeid of missing) {
+    if (nodeid !== withOldData) cluster.loseDisk(nodeid)
+  }
+  await cluster.startAll()
   await clock.advance(random.below(15_000))
 
-  // The other hosts come back, each with either its old data or a new disk.
-  for (const nodeid of missing) {
-    if (random.oneIn(2)) cluster.loseDisk(nodeid)
-  }
+  if (withOldData !== null) cluster.loseDisk(withOldData)
   await cluster.repair()
   await cluster.callNode(survivor, ({ replica }) => replica.admin.changeVoters({ add: missing }))
 }
@@ -95,7 +101,7 @@ async function restoreGroup(cluster: ServiceCluster, survivor: number): Promise<
   const { clock, random } = cluster
   const restoredDisk = await cluster.callNode(survivor, async ({ replica }) => {
     const backup = await replica.admin.capture()
-    return createRestoredDisk(backup)
+    return createDisk({ ...backup, ...newGroup(backup) })
   })
 
   // The group confirms commands that the backup lacks, and then loses all its disks.
@@ -108,9 +114,7 @@ async function restoreGroup(cluster: ServiceCluster, survivor: number): Promise<
   await cluster.repair()
 }
 
-/** Returns the disk that `quorate restore` would write. */
-async function createRestoredDisk(backup: Stored): Promise<MemoryDisk> {
-  const { snapshot, start, entries } = backup
+async function createDisk({ owner, record, snapshot, start, entries }: Stored): Promise<MemoryDisk> {
   const disk = new MemoryDisk()
   const storage = disk.open()
   const write: (change: StorageWrite) => Promise<void> = promisify(storage.write.bind(storage))
@@ -122,7 +126,7 @@ async function createRestoredDisk(backup: Stored): Promise<MemoryDisk> {
   }
 
   const snapshotFields = snapshot && { snapshot: { index: snapshot.index, chain: snapshot.chain } }
-  await write({ ...newGroup(backup), ...snapshotFields, begin: start, append: entries })
+  await write({ owner, record, ...snapshotFields, begin: start, append: entries })
   await storage.close()
   return disk
 }

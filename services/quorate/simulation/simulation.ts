@@ -25,7 +25,7 @@ interface PlayOptions extends Pick<SimulateServiceOptions<Simulated>, 'seed' | '
 }
 
 /**
- * Every ninth seed forces or restores its group. The interval is coprime to the number of workloads, so that
+ * Every ninth seed recovers or restores its group. The interval is coprime to the number of workloads, so that
  * recoveries displace all of them equally often.
  */
 const recoveryInterval = 9

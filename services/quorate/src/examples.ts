@@ -85,11 +85,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate tls disable': ['quorate tls disable'],
 
   // Recovering from an outage
-  'quorate force': [
-    'quorate force --missing 2,3 --voters 1',
-    'quorate force --missing 2',
-    'quorate force --missing 3 --log-of 1',
-  ],
+  'quorate recover': ['quorate recover', 'quorate recover --yes'],
+  'quorate reset': ['quorate reset', 'quorate reset --yes'],
   'quorate fenced': ['quorate fenced 2'],
 
   // Locks and elections

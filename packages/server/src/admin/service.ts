@@ -10,7 +10,7 @@ import { createLogOperations } from './log/operations.ts'
 import { machineQueries } from './machine/operations.ts'
 import { drainCommands, drainQuery } from './members/drains.ts'
 import { reportFencedCommand } from './members/fencing.ts'
-import { forceCommand } from './members/force.ts'
+import { checkRecoveryQuery } from './members/recovery-check.ts'
 import { upgradeCommands } from './members/upgrades.ts'
 import { changeVotersCommand } from './members/voters.ts'
 import { addMonitoringRoutes } from './monitoring/health-and-metrics.ts'
@@ -39,13 +39,13 @@ export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]
       ...settingCommands,
       changeVoters: changeVotersCommand,
       reportFenced: reportFencedCommand,
-      force: forceCommand,
     },
 
     queries: {
       ...statusQueries,
       ...identityQueries,
       getDrain: drainQuery,
+      checkRecovery: checkRecoveryQuery,
       ...settingQueries,
       ...logOperations.queries,
       ...machineQueries,

@@ -35,7 +35,7 @@ test('an invalid command line is reported before anything is opened', async () =
     // The name is invalid, so that the process fails even if Corosync runs on this host.
     [['--group', 'x'.repeat(200)], 1, /^[^\n]+\n$/],
     // The verbs would ignore these options, and act on another group.
-    [['--group', 'other', 'force', '--missing', '3'], 2, /^--group is an option for running a node/],
+    [['--group', 'other', 'reset', '--yes'], 2, /^--group is an option for running a node/],
     [['--port', '1', '--greeting', 'Hi', 'status'], 2, /^--greeting is an option for running a node/],
     [['--storage', ''], 2, /^--storage is empty/],
   ] as const

@@ -64,7 +64,7 @@ interface Monitoring {
   readonly timeline: Timeline
   readonly metrics: Registry
   readonly status: GroupStatus
-  readonly isBlank: () => boolean
+  readonly servesStaleReads: () => boolean
   readonly stopReplicaReports: () => void
 }
 
@@ -101,7 +101,7 @@ export function startMonitoring({
   countEvents(metrics, replica)
   measureSyncs(metrics, options.storage)
 
-  const isBlank = trackBlank(replica)
+  const servesStaleReads = trackStaleReads(replica)
 
   const { machine, build = null } = definition
   const status = resources.add(new GroupStatus(replica, machine, build, listNodes, timeline, options.stats))
@@ -110,17 +110,22 @@ export function startMonitoring({
   if (options.playgroundUrl !== undefined) status.adaptProblems = adaptToPlayground
 
   const stopReplicaReports = recordReplica(replica, timeline, status)
-  return { timeline, metrics, status, isBlank, stopReplicaReports }
+  return { timeline, metrics, status, servesStaleReads, stopReplicaReports }
 }
 
-/** Implements `ServiceNode.isBlank`. A replica's version is 0 until it has applied something. */
-function trackBlank(replica: Replica): () => boolean {
+/** Implements `ServiceNode.servesStaleReads`. A replica's version is 0 until it has applied something. */
+function trackStaleReads(replica: Replica): () => boolean {
   let hasCaughtUp = replica.version !== 0
   replica.on('quorum', () => {
     hasCaughtUp = true
   })
 
-  return () => !hasCaughtUp || replica.version === 0
+  return () => {
+    if (!hasCaughtUp || replica.version === 0) return false
+
+    // The data and the access tokens of a replaced node may be ones that the operator has given up.
+    return replica.hasQuorum || replica.status.obstacle?.reason !== 'replaced'
+  }
 }
 
 export function createSettings(
@@ -223,7 +228,7 @@ export function createHost(components: Components, listeningUrl: () => string | 
     listNodes: components.listNodes,
     listOtherGroups: () => (otherGroups === null ? [] : otherGroups.list()),
     majority: components.majority,
-    isBlank: components.isBlank,
+    servesStaleReads: components.servesStaleReads,
     load: status.load,
     problems: status.problems,
     timeline: components.timeline,

@@ -42,7 +42,7 @@ export interface NodeHost {
   readonly log: Log
   readonly scheduler: FairScheduler
   readonly majority: { readonly isPresent: boolean; check(): void }
-  readonly isBlank: () => boolean
+  readonly servesStaleReads: () => boolean
   readonly load: { time<Result>(submit: () => Promise<Result>): Promise<Result> }
   readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
   readonly timeline: { record(event: NewEvent): void }
@@ -145,11 +145,11 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * True if this node started without data, and has not caught up with the group yet. It serves no stale
-   * reads (C1.3).
+   * False if this node's own state would mislead a client: it started without data and has not caught up yet,
+   * or the group was recovered on another node. A stale read then asks the group like any other (C1.3).
    */
-  get isBlank(): boolean {
-    return this.#host.isBlank()
+  get servesStaleReads(): boolean {
+    return this.#host.servesStaleReads()
   }
 
   /**
@@ -293,11 +293,11 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Like `read`. If `isStale` is true, returns this replica's own state without asking the group, unless it
-   * is blank.
+   * Like `read`. If `isStale` is true, returns this replica's own state without asking the group, provided
+   * that it `servesStaleReads`.
    */
   readMaybeStale<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
-    return isStale && !this.isBlank ? select(this.state) : this.read(select)
+    return isStale && this.servesStaleReads ? select(this.state) : this.read(select)
   }
 
   /**

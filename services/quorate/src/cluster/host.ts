@@ -56,11 +56,12 @@ export function readLocalClusterId(): string | null {
   return findClusterId(readTextOrEmpty(hostPaths.conf))
 }
 
-/**
- * Returns whether the data directory contains anything but `lost+found`, which a dedicated disk starts with.
- */
+/** A dedicated disk starts with `lost+found`, and `quorate reset` leaves the other two behind. */
+const unusedEntryPattern = /^(lost\+found|lock|old-.*)$/
+
+/** Returns whether the data directory contains anything that a new node would not expect there. */
 export function hasData(directory: string = hostPaths.storage): boolean {
-  return existsSync(directory) && readdirSync(directory).some((name) => name !== 'lost+found')
+  return existsSync(directory) && readdirSync(directory).some((name) => !unusedEntryPattern.test(name))
 }
 
 /** Returns whether a configuration file exists and differs from the version in its Debian package. */

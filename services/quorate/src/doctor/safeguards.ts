@@ -17,7 +17,7 @@ interface FencingRecipients {
   readonly unreachable: readonly string[]
 }
 
-const unreachablePeerImpact = `root's commands cannot fail over, and "quorate force" cannot ask for a majority`
+const unreachablePeerImpact = `root's commands cannot fail over, and "quorate recover" cannot ask for a majority`
 const alertAgent = '/usr/share/quorate/alert_fenced'
 
 /** Checks that every other node that is present in the group responds over TLS, at all of its URLs. */

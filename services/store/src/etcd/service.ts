@@ -141,7 +141,7 @@ function createLimitedReader(bytes: Uint8Array, varintsMax: number): protobuf.Re
 }
 
 function createHeaderBuilder({ replica, nodeid }: StoreNode): Etcd['header'] {
-  // The cluster id comes from the base-36 id of the group's history, which changes after a force or a
+  // The cluster id comes from the base-36 id of the group's history, which changes after a recovery or a
   // restore.
   const readClusterId = (): number => Number.parseInt(replica.history.id || '1', 36)
 
@@ -161,7 +161,7 @@ function rejectUnknown(path: string): never {
 function suggestAlternative(path: string): string {
   if (/auth/i.test(path)) return `Manage identities with "${cliName()} token" and "${cliName()} tls client"`
   if (/member/i.test(path)) {
-    return `The members are the nodes of corosync.conf. See "${cliName()} members" and "${cliName()} force"`
+    return `The members are the nodes of corosync.conf. See "${cliName()} members" and "${cliName()} recover"`
   }
   if (/leader/i.test(path)) {
     return `Every node accepts writes. To take work off a node, use "${cliName()} node drain"`

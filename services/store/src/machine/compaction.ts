@@ -173,7 +173,7 @@ function findRevisionAtTime(state: StoreState, timeMs: number): number {
 }
 
 /**
- * Makes the revision jump ahead if the group was forced or restored since the last call.
+ * Makes the revision jump ahead if the group was recovered or restored since the last call.
  *
  * Such a group may have lost its latest changes. Clients have already seen the revisions of those changes,
  * and would keep stale caches if the store reused them. Everything before the jump counts as compacted, which

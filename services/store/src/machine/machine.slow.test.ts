@@ -434,7 +434,7 @@ test('a sweep keeps an imported key that shares its revision with a dropped chan
   is([...readHistory(stage.state, 'a')].length, 1)
 })
 
-/** Returns the revision of a store from 2026 after it was restored or forced at each of these times. */
+/** Returns the revision of a store from 2026 after it was restored or recovered at each of these times. */
 function revisionAfter(timesMs: readonly number[], revision = 1): number {
   const state = {
     ...initialState(),
@@ -455,7 +455,7 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
   return state.revision
 }
 
-test('the revision after a restore exceeds any from earlier restores or forces, and has at most 14 digits', () => {
+test('the revision after a restore exceeds any from earlier restores or recoveries, and has at most 14 digits', () => {
   const timeMs = Date.UTC(2026, 0) + 1_000
 
   // The target of the jump grows by 25,000 per second. 9e13 stands for an import that has overtaken it.

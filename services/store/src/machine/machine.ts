@@ -12,7 +12,7 @@ import { initialState, rejections, type State } from './state.ts'
 import { deleteFirst, transact } from './transactions.ts'
 
 /**
- * Wraps a handler that creates or compacts revisions, so that it first checks whether the group was forced or
+ * Wraps a handler that creates or compacts revisions, so that it first checks whether the group was recovered or
  * restored. Checking in `onMembership` is not enough, because timers fire before that hook, and because a
  * busy group's revision also advances between membership changes.
  */

@@ -145,7 +145,7 @@ export const leaseTimer = (id: bigint): string => `lease ${leaseKey(id)}`
 export function initialState() {
   return {
     /**
-     * Increases by one with each transaction that changes something, and jumps ahead after an import, a force
+     * Increases by one with each transaction that changes something, and jumps ahead after an import, a recovery
      * or a restore.
      */
     revision: 1,

@@ -1,8 +1,8 @@
 // Watchers receive every change, however slow they are and whatever their replica has missed.
 
 import type { KeyChange } from '@quorate/client'
+import { MemoryDisk, recover } from '@quorate/core'
 import { asJson, type WatchedChange } from '@quorate/test-support/store-visitor'
-import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import type { StoreReplica } from '../machine/machine.ts'
@@ -165,8 +165,13 @@ test('a watcher receives the changes that its replica missed during a partition'
   equal(changes.map(({ change, data }) => `${change} ${data.key}`).sort(), ['delete gone', 'put new'])
 })
 
-test('after `force`, no revision is reused, and every watch must start over', async ({ group, visitor }) => {
-  const first = group.node(1).replica
+test('after a recovery, no revision is reused, and every watch must start over', async () => {
+  const disk = new MemoryDisk()
+  const { group, visitor } = await openNodes({
+    optionsOf: (nodeid) => (nodeid === 1 ? { storage: disk.open() } : {}),
+  })
+  await using _closing = { [Symbol.asyncDispose]: () => group.close() }
+
   const second = group.node(2).replica
   const caller = { name: 'ann', hasShare: false }
   const put = ({ submit }: StoreReplica) =>
@@ -180,9 +185,10 @@ test('after `force`, no revision is reused, and every watch must start over', as
   const lost = await put(second)
   for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
 
-  await waitUntil(() => first.status.obstacle !== null)
-  first.admin.force({ missing: [2, 3], voters: [1] })
-  ok((await put(first)).revision > lost.revision + 1e9)
+  await group.crash(1)
+  await recover(disk.open())
+  await group.restart(1)
+  ok((await put(group.node(1).replica)).revision > lost.revision + 1e9)
 
   group.network.heal()
   // The stream ends without the new value.

@@ -157,7 +157,7 @@ export class Watches {
     const hasJumped = state.intact > this.state.revision + 1
     this.#state = state
 
-    // After an import, a force or a restore, every watch must discover that it was compacted, even if its
+    // After an import, a recovery or a restore, every watch must discover that it was compacted, even if its
     // keys are unchanged.
     if (hasJumped) {
       for (const group of [...this.#idleGroups.values()]) wakeGroup(group)

@@ -62,7 +62,7 @@ export const isLoopback = (host: string): boolean =>
 export async function listenPrivately(server: Server, path: string): Promise<() => void> {
   if (statSync(path, { bigint: true, throwIfNoEntry: false })?.isSocket()) {
     // Two services on this host may have the same path by mistake. If the second replaced the socket of the
-    // first, `quorate force` could reach the wrong group.
+    // first, `quorate fenced` could reach the wrong group.
     if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
     removeSocket(path)
   }

@@ -8,10 +8,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Nodes, resultOf } from '@quorate/client/base'
 import type { NodeRequest } from '@quorate/client/internal'
-import { errorOf, ServiceCalls } from '@quorate/client/internal'
+import { ServiceCalls } from '@quorate/client/internal'
 import { MemoryNetwork } from '@quorate/core'
 import { nobodyId, setEffectiveUser } from '@quorate/test-support/switch-user'
-import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { hashToken } from '../../access/tokens.ts'
@@ -104,13 +103,18 @@ test('a delegation has only the permissions that root has given it, and only its
   is((await send(context, 'POST', delegate, { sha256 })).status, 404)
 })
 
-test('only the socket serves force', async ({ group }) => {
+test('only the socket checks a recovery', async ({ group }) => {
   const headers = { authorization: 'Bearer secret' }
   const { app } = group.node(1)
 
   is((await app.inject({ url: '/value', headers })).statusCode, 200)
 
-  const response = await app.inject({ method: 'POST', url: '/commands/admin/force', headers, payload: {} })
+  const response = await app.inject({
+    method: 'POST',
+    url: '/queries/admin/checkRecovery',
+    headers,
+    payload: {},
+  })
   equal([response.statusCode, response.json().error.code], [403, 'forbidden'])
 })
 
@@ -136,33 +140,6 @@ test('a process cannot take over a socket to which it may not connect', async (c
 
   chmodSync(context.path, 0o600)
   is((await send(context, 'GET', '/value')).status, 200)
-})
-
-test('force rejects an invalid body, and the error says what to change', async (context) => {
-  for (const [body, message] of [
-    [undefined, /expected object/],
-    [{ lost: [3] }, /unknown parameter lost; known parameters: missing/],
-    [{ missing: 3 }, /missing/],
-    [{ missing: [0] }, /missing/],
-  ] as const) {
-    const { code, message: actual } = errorOf(await send(context, 'POST', '/commands/admin/force', body))
-    is(code, 'bad-request')
-    match(actual, message)
-  }
-})
-
-test('a forced node continues with its state after its majority is lost for good', async (context) => {
-  const { group } = context
-
-  await Promise.all([group.crash(2), group.crash(3)])
-  await waitUntil(() => group.node(1).replica.status.obstacle?.reason === 'no-quorum')
-  const rejected = await send(context, 'POST', '/commands/admin/force', {})
-  is(rejected.status, 409)
-
-  // The rejection suggests an order that works. The value 5 was written by the first test.
-  const { order } = errorOf(rejected).details
-  is((await send(context, 'POST', '/commands/admin/force', order as object)).status, 200)
-  equal(resultOf(await send(context, 'GET', '/value')), { value: 5 })
 })
 
 test('a closing node aborts incomplete requests on the socket, so that its process can exit', async () => {

@@ -10,10 +10,12 @@ import { asJson } from '@quorate/core/internal/tools'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { Quota, searchMs } from '../../overload/limits.ts'
+import type { Call } from '../../service/call.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { define } from '../define.ts'
 import { findRunningReplica } from '../machine/operations.ts'
+import { describeOutage } from '../status/operator-messages.ts'
 import { LogFeed } from './log-feed.ts'
 import { containsString, toLogRecords } from './records.ts'
 import { changePage, logPage, logUpdate, statePart } from './schemas.ts'
@@ -58,7 +60,10 @@ const logStateQuery = define.query({
     limit: z.int().min(1).max(1_000).default(100),
   }),
   result: statePart,
-  run({ index, path, after, limit }, { node, context }) {
+  run({ index, path, after, limit }, call) {
+    const { node, context } = call
+    rejectIfReplaced(call)
+
     const { history } = findRunningReplica(node.replica, context.machine)
     const state = history.at(index)
     if (state === undefined) {
@@ -87,7 +92,10 @@ function createQueries() {
       role: 'operator',
       input: recordSearch.prefault({}),
       result: logPage,
-      run(search, { node, identity }) {
+      run(search, call) {
+        const { node, identity } = call
+        rejectIfReplaced(call)
+
         const releaseQuota = quota.take(identity.name)
         return findRecords(node, search).finally(releaseQuota)
       },
@@ -100,7 +108,10 @@ function createQueries() {
       role: 'operator',
       input: changeSearch.prefault({}),
       result: changePage,
-      run(search, { node, context, identity }) {
+      run(search, call) {
+        const { node, context, identity } = call
+        rejectIfReplaced(call)
+
         const releaseQuota = quota.take(identity.name)
         const { history } = findRunningReplica(node.replica, context.machine)
         return findChanges(history, search).finally(releaseQuota)
@@ -119,11 +130,25 @@ function createLogWatch() {
     input: z.void(),
     result: logUpdate,
     open(_, call) {
+      rejectIfReplaced(call)
+
       const { replica } = call.node
       feed ??= new LogFeed(() => replica.history)
       return feed.follow(call)
     },
   })
+}
+
+/**
+ * A replaced node may accept tokens that were revoked long ago, so only root can still browse its log (C1.3).
+ *
+ * @throws {RequestError} `replaced`
+ */
+function rejectIfReplaced({ node, address }: Pick<Call, 'node' | 'address'>): void {
+  const { status } = node.replica
+  if (status.obstacle?.reason !== 'replaced' || address === 'socket') return
+
+  throw new RequestError(503, 'replaced', describeOutage(status))
 }
 
 function tooManySearchesError(identityName: string, limit: number): RequestError {

@@ -1,10 +1,10 @@
 // Simulates an operator who blindly follows the advice in the status, after each history of failures and
 // under each quorum policy. The group must recover, and keep its data unless the advice warned of a loss.
 
-import type { ForceOrder, QuorumPolicy } from '@quorate/core'
+import type { QuorumPolicy } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { equal, is, match, not, ok, unreachable } from 'uvu/assert'
+import { equal, is, match, not, ok, throws, unreachable } from 'uvu/assert'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import { describeFinding, explainOutage } from '../status/operator-messages.ts'
@@ -13,8 +13,8 @@ import type { Timeline } from '../status/timeline.ts'
 import { findToleranceProblems } from '../status/tolerance.ts'
 import { followWarnings } from '../status/warnings.ts'
 import { reportFenced } from './fencing.ts'
-import { force } from './force.ts'
-import { type Counter, Hosts, hangMs } from './hosts.test-support.ts'
+import { Hosts, hangMs } from './hosts.test-support.ts'
+import { checkRecovery } from './recovery-check.ts'
 
 /** Waits until a replica has noticed the absent nodes, and is either primary or knows why it is not. */
 const settle = (hosts: Hosts, nodeid: number): Promise<void> =>
@@ -43,19 +43,24 @@ function toRejection(error: unknown): RequestError {
   throw error
 }
 
-/** Sends a force order. If the node rejects it, sends the order that the node suggests, which must work. */
-async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void> {
-  const result = await force(replica, order, hangMs).catch(toRejection)
-  if (!(result instanceof RequestError)) return
+/** Runs `quorate recover` on a node that has no peer in its view. Its checks must pass. */
+async function recoverAlone(hosts: Hosts, nodeid: number, voters?: readonly number[]): Promise<void> {
+  checkRecovery(hosts.replica(nodeid).status, [], voters)
+  await hosts.recover(nodeid, voters)
+}
 
-  const { order: suggested } = result.details as { order?: ForceOrder }
-  ok(suggested, result.message)
+/** Starts a node that has old data, and follows its advice once it has met the recovered group. */
+async function returnAfterRecovery(hosts: Hosts, nodeid: number): Promise<void> {
+  await hosts.boot(nodeid)
+  const replica = hosts.replica(nodeid)
+  await waitUntil(() => replica.status.obstacle?.reason === 'replaced', `node ${nodeid} has retired`)
 
-  await force(replica, suggested, hangMs)
+  is(explainOutage(replica.status).hint, `Run "quorate reset" on the host of node ${nodeid}`)
+  await hosts.reset(nodeid)
 }
 
 /**
- * Follows a node's advice until it works, without starting other nodes. Returns whether `force` was needed.
+ * Follows a node's advice until it works, without starting other nodes. Returns whether `recover` was needed.
  */
 async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<string>): Promise<boolean> {
   const replica = hosts.replica(nodeid)
@@ -66,18 +71,18 @@ async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<
 
   if (advice.includes('`pcs quorum unblock`')) {
     advisedCommands.add('unblock')
-    not.match(advice, 'quorate force')
+    not.match(advice, 'quorate recover')
     await fence(hosts, nodeid)
     await hosts.unblock(nodeid)
   } else if (advice.includes('`quorate fenced')) {
     advisedCommands.add('fenced')
-    not.match(advice, 'quorate force')
+    not.match(advice, 'quorate recover')
     await fence(hosts, nodeid)
-  } else if (advice.includes('`quorate force')) {
-    advisedCommands.add('force')
+  } else if (advice.includes('`quorate recover`')) {
+    advisedCommands.add('recover')
     if (hosts.policy === 'votequorum') match(advice, /cannot know|newer data/)
     await expectNothingSafer(hosts, nodeid)
-    await forceAsAdvised(replica, { missing: hosts.absent })
+    await recoverAlone(hosts, nodeid)
     return true
   } else {
     unreachable(`The advice names no command: ${advice}`)
@@ -87,11 +92,11 @@ async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<
   return false
 }
 
-/** The status may name `force` only if neither a report of fencing nor Corosync's quorum helps. */
+/** The status may name `recover` only if neither a report of fencing nor Corosync's quorum helps. */
 async function expectNothingSafer(hosts: Hosts, nodeid: number): Promise<void> {
   if (hosts.isWaiting(nodeid)) await hosts.unblock(nodeid)
   await fence(hosts, nodeid)
-  not.ok(hosts.replica(nodeid).status.primary, '`force` was advised without need')
+  not.ok(hosts.replica(nodeid).status.primary, '`recover` was advised without need')
 }
 
 /** Checks that all nodes vote, have the same data, and can each hand over. */
@@ -164,17 +169,23 @@ async function play(hosts: Hosts, history: History, advisedCommands: Set<string>
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)
 
+  let wasRecovered = false
   if (history.ending !== 'they start') {
-    const wasForced = await continueAlone(hosts, nodeid, advisedCommands)
-    if (!wasForced) is(await replica.read(({ value }) => value), hosts.confirmed)
+    wasRecovered = await continueAlone(hosts, nodeid, advisedCommands)
+    if (!wasRecovered) is(await replica.read(({ value }) => value), hosts.confirmed)
     await hosts.write(nodeid)
   } else if (!replica.status.primary) {
     match(explainOutage(replica.status).hint, /start/i)
   }
 
   for (const absent of hosts.absent) {
-    if (history.ending === 'they are replaced') hosts.replaceDisk(absent)
-    await hosts.boot(absent)
+    if (history.ending === 'they are replaced') {
+      await hosts.reset(absent)
+    } else if (wasRecovered) {
+      await returnAfterRecovery(hosts, absent)
+    } else {
+      await hosts.boot(absent)
+    }
   }
 
   await expectHealth(hosts)
@@ -182,8 +193,8 @@ async function play(hosts: Hosts, history: History, advisedCommands: Set<string>
 
 /** The commands that the status advises. A new policy does not compile without its list. */
 const commands: Record<QuorumPolicy, string[]> = {
-  majority: ['force'],
-  votequorum: ['fenced', 'force', 'unblock'],
+  majority: ['recover'],
+  votequorum: ['fenced', 'recover', 'unblock'],
 }
 
 const clusters = [[1, 2], ...(process.env['QUORATE_TEST_ALL'] ? [[1, 2, 3]] : [])]
@@ -209,65 +220,60 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
       equal([...advisedCommands].sort(), commands[policy])
     })
 
-    test(`${group}: no order changes a healthy group without a confirmation`, async () => {
+    test(`${group}: no recovery of a healthy group passes the checks`, async () => {
       await using hosts = await Hosts.start(policy, nodeids)
-      const replica = hosts.replica(2)
 
-      await waitUntil(() => replica.status.upToDate.length === nodeids.length, 'all acks')
-      const { generation } = replica.status
-      const others = nodeids.filter((nodeid) => nodeid !== 2)
-
-      for (const missing of [undefined, [1], others]) {
-        for (const voters of [undefined, [2], nodeids]) {
-          for (const logOf of [undefined, 2]) {
-            const result = await force(replica, { missing, voters, logOf }, hangMs).catch(toRejection)
-            ok(result instanceof RequestError, JSON.stringify({ missing, voters, logOf }))
-            is(result.message.includes('quorate members'), policy === 'majority')
-          }
+      for (const nodeid of nodeids) {
+        for (const voters of [undefined, [nodeid], nodeids]) {
+          throws(
+            () => checkRecovery(hosts.replica(nodeid).status, [], voters),
+            (error: unknown) => error instanceof RequestError,
+            JSON.stringify({ nodeid, voters }),
+          )
         }
       }
-
-      is(replica.status.generation, generation)
-
-      await forceAsAdvised(replica, { missing: others, voters: [2] })
-      equal(replica.status.voters.nodeids, [2])
     })
   }
 }
 
-test('with votequorum, an order that drops a lost voter is replaced by one that keeps it', async () => {
+test('with votequorum, a recovery is rejected while Corosync has no quorum', async () => {
   await using hosts = await Hosts.start('votequorum', [1, 2])
-
-  await hosts.losePower(2)
+  await Promise.all([hosts.losePower(1), hosts.losePower(2)])
+  await hosts.boot(1)
   await settle(hosts, 1)
-  await forceAsAdvised(hosts.replica(1), { missing: [2], voters: [1] })
-  await hosts.boot(2)
 
-  await expectHealth(hosts)
+  throws(() => checkRecovery(hosts.replica(1).status, [], undefined), /Corosync has no quorum/)
 })
 
-/** Follows a hint that names `quorate force --voters`. */
-function forceVoters(replica: Counter, hint = ''): Promise<void> {
-  const [, voters] = /"quorate force --voters ([\d,]+)"/.exec(hint) ?? []
-  ok(voters, hint)
-  return forceAsAdvised(replica, { voters: voters.split(',').map(Number) })
+/** Follows a hint that names `quorate recover --voters` on node 1. */
+async function changeVotersAsAdvised(hosts: Hosts, hint = ''): Promise<void> {
+  const [, list] =
+    /^.*stop the service on all hosts but one.*"quorate recover --voters ([\d,]+)".*reset --yes/.exec(hint) ??
+    []
+  ok(list, hint)
+  const voters = list.split(',').map(Number)
+
+  const others = hosts.nodeids.filter((nodeid) => nodeid !== 1 && !hosts.absent.includes(nodeid))
+  for (const nodeid of others) await hosts.stopService(nodeid)
+  await settle(hosts, 1)
+
+  await recoverAlone(hosts, 1, voters)
+  for (const nodeid of others) await hosts.reset(nodeid, voters)
 }
 
 for (const isBack of [true, false]) {
   test(`with votequorum, the advice restores a node's vote ${isBack ? 'after' : 'before'} it returns`, async () => {
     await using hosts = await Hosts.start('votequorum', [1, 2])
-    const replica = hosts.replica(1)
 
     await hosts.losePower(2)
     await settle(hosts, 1)
-    await force(replica, { missing: [2], voters: [1], yes: true }, hangMs)
-    if (isBack) await hosts.boot(2).then(() => hosts.replica(2).ready())
+    await recoverAlone(hosts, 1, [1])
+    if (isBack) await hosts.reset(2).then(() => hosts.replica(2).ready())
 
     const settings = { twoNode: true, device: { model: undefined, votes: undefined } }
-    const [problem] = findToleranceProblems(replica.status.voters, hosts.nodeids, settings)
-    await replica.ready()
-    await forceVoters(replica, problem?.hint)
-    if (!isBack) await hosts.boot(2)
+    const [problem] = findToleranceProblems(hosts.replica(1).status.voters, hosts.nodeids, settings)
+    await changeVotersAsAdvised(hosts, problem?.hint)
+    if (!isBack) await returnAfterRecovery(hosts, 2)
 
     await expectHealth(hosts)
   })
@@ -279,13 +285,13 @@ test('with votequorum, the advice removes a voter that the configuration no long
   await hosts.shutDown(3)
   await hosts.stopService(1)
   await hosts.boot(1, [1, 2])
-  const replica = hosts.replica(1)
-  const findProblems = followWarnings(replica, () => [1, 2])
+  const findProblems = followWarnings(hosts.replica(1), () => [1, 2])
 
-  await replica.ready()
-  await forceVoters(replica, findProblems()[0]?.hint)
+  await hosts.replica(1).ready()
+  await changeVotersAsAdvised(hosts, findProblems()[0]?.hint)
 
-  equal([replica.status.voters.nodeids, findProblems()], [[1, 2], []])
+  is(await hosts.replica(2).submit.count(), hosts.confirmed + 1)
+  equal(hosts.replica(2).status.voters.nodeids, [1, 2])
 })
 
 for (const policy of Object.keys(commands) as QuorumPolicy[]) {

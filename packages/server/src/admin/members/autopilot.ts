@@ -3,7 +3,7 @@
 //
 // Every node observes the group, but only the working voter with the lowest id acts. It summarizes the nodes'
 // reports as a `Situation`, from which plan.ts chooses the next change. The autopilot only makes changes that
-// a majority commits, and never forces the group.
+// a majority commits, and never recovers the group.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem } from '@quorate/client'

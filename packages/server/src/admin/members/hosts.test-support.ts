@@ -8,6 +8,7 @@ import {
   openReplica,
   type QuorumPolicy,
   type Replica,
+  recover,
   type Transport,
 } from '@quorate/core'
 import type { TransportEvent } from '@quorate/core/ports'
@@ -114,6 +115,21 @@ export class Hosts {
     this.#disks.get(nodeid)?.crash()
     this.#switchOff(nodeid)
     await this.stopService(nodeid)
+  }
+
+  /** Does what `quorate recover` does after its checks. */
+  async recover(nodeid: number, voters?: readonly number[]): Promise<void> {
+    await this.stopService(nodeid)
+    await recover((this.#disks.get(nodeid) as MemoryDisk).open(), { voters })
+    await this.boot(nodeid, voters)
+    await this.replica(nodeid).ready({ deadlineMs: hangMs })
+  }
+
+  /** Does what `quorate reset` does. */
+  async reset(nodeid: number, voters = this.nodeids): Promise<void> {
+    if (this.#running.has(nodeid)) await this.stopService(nodeid)
+    this.replaceDisk(nodeid)
+    await this.boot(nodeid, voters)
   }
 
   replaceDisk(nodeid: number): void {

@@ -1,7 +1,7 @@
-// Guards the `force` command against splitting the group.
+// Guards the `recover` command against replacing a group that works elsewhere.
 //
 // Nodes that Corosync has lost are not necessarily down: they may be carrying on as the majority. Before this
-// node is forced, it therefore probes their `/healthz` endpoints, which it may be able to reach even though
+// node is recovered, it therefore probes their `/healthz` endpoints, which it may be able to reach even though
 // Corosync cannot.
 
 import type { NodeReport } from '@quorate/client'
@@ -41,7 +41,7 @@ export async function checkOtherNodes(self: ServiceNode, endpoint: Endpoint): Pr
     throw new RequestError(
       409,
       'majority-elsewhere',
-      `Nothing is forced: node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "${cliName()} status" there. --split would create a second group`,
+      `Nothing was recovered. Node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "${cliName()} status" there, and restore the network`,
     )
   }
 
@@ -50,7 +50,7 @@ export async function checkOtherNodes(self: ServiceNode, endpoint: Endpoint): Pr
     throw new RequestError(
       409,
       'node-unverified',
-      `Nothing is forced: node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "${cliName()} status" there. Stop that node, or let this host trust its CA. --split skips this check`,
+      `Nothing was recovered. Node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "${cliName()} status" there. Stop that node, or let this host trust its CA. --unchecked skips this check`,
     )
   }
 
@@ -59,15 +59,8 @@ export async function checkOtherNodes(self: ServiceNode, endpoint: Endpoint): Pr
 
 /** Returns the nodes that could be part of a separate majority. */
 function listNodesToProbe(self: ServiceNode): NodeReport[] {
-  const { conflict, members } = self.replica.status
-
-  // Nodes with conflicting histories (siblings) cannot continue separately if they are in the view, because
-  // they take part in the round that chooses between them.
-  const siblings = conflict?.reason === 'siblings' ? conflict.sides.flat() : []
-  const siblingsInView = siblings.filter((sibling) => members.some(({ nodeid }) => nodeid === sibling))
-
   return self.status.nodes
-    .filter(({ node }) => node !== self.nodeid && !siblingsInView.includes(node))
+    .filter(({ node }) => node !== self.nodeid)
     .filter(({ state }) => state === 'silent' || state === 'ready')
 }
 

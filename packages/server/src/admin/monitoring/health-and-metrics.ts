@@ -78,7 +78,7 @@ function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
   const { status } = replica
   const outage = explainOutage(status)
 
-  // Before another node forces the group, it needs to know that this node definitely has no majority and is
+  // Before another node recovers the group, it needs to know that this node definitely has no majority and is
   // not merely slow (see members/other-nodes.ts).
   const isBlocked = !status.primary && (status.obstacle !== null || status.members.length === 0)
   const details = isBlocked ? { blockedNode: nodeid } : {}

@@ -29,6 +29,10 @@ export function measure(
       '1 while this node fetches missing entries',
       () => Number(replica.status.catchingUp !== null),
     ],
+    replaced: [
+      '1 if the group was recovered on another node, so that this one needs a reset',
+      () => Number(replica.status.obstacle?.reason === 'replaced'),
+    ],
     draining: ['1 if this node takes no new work', () => Number(replica.status.drainingUntil !== null)],
     voters: ['Nodes that vote', () => replica.status.voters.nodeids.length],
     voters_present: ['Voters whose service this node reaches', () => countPresentVoters(replica)],

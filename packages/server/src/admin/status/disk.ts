@@ -17,9 +17,8 @@ const freeFractionMin = 0.1
 const ampleFreeBytes = 10 * 2 ** 30
 
 /**
- * Reports archived data. A replica archives its data when the group's data replaces it (R5.31), or when its
- * state has diverged. Only an operator can tell whether anything was lost, so the problem persists until the
- * archive is removed.
+ * Reports archived data. A replica archives its data when its state has diverged, or its group never started
+ * (R5.27). Only an operator can tell whether anything was lost, so the problem persists until a reset.
  */
 export function findArchiveProblems(archiveCount: number): FoundProblem[] {
   if (archiveCount === 0) return []
@@ -28,10 +27,11 @@ export function findArchiveProblems(archiveCount: number): FoundProblem[] {
   return [
     {
       code: 'archived',
-      message: `Confirmed changes may have been lost: this node has archived its data and fetched the group's, usually because of "${cli} force"`,
+      message:
+        "This node has archived its data and fetched the group's, usually because its state differed from that of the majority",
       hint:
-        `On one host at a time, while all other voters are ready: stop the service, run "${cli} backup FILE --storage DIR --archive ${archiveCount}" on its data directory, ` +
-        `move DIR/storage away, and start the service. Then look for lost changes with "${cli} log FILE"`,
+        `On one host at a time, while all other voters are ready: run "${cli} reset --yes". ` +
+        `Then look at the archived data with "${cli} log DIR --archive ${archiveCount}", where DIR is the path that the reset prints`,
     },
   ]
 }

@@ -270,8 +270,8 @@ export class GroupStatus {
   get #appliedBefore(): number {
     if (this.#appliedSamples.length <= lagTicksMax) return 0
 
-    // The oldest sample is normally the lowest, but indexes drop when an operator forces the group onto a
-    // shorter log. Every node would then appear to lag behind the oldest sample.
+    // The oldest sample is normally the lowest, but indexes drop when this node starts over after it has
+    // diverged. Every node would then appear to lag behind the oldest sample.
     return Math.min(...this.#appliedSamples)
   }
 

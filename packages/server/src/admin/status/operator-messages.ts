@@ -56,6 +56,15 @@ export function explainOutage(status: ReplicaStatus): Finding {
     }
   }
 
+  // The other nodes repeat this hint in their own status, so it has to name the node.
+  if (status.obstacle?.reason === 'replaced') {
+    return {
+      code: 'replaced',
+      message: 'The group was recovered on another node',
+      hint: `Run "${cliName()} reset" on the host of node ${status.self.nodeid}`,
+    }
+  }
+
   if (members.length === 0) {
     return {
       code: 'corosync-down',
@@ -101,8 +110,8 @@ export function explainObstacle(obstacle: Obstacle, consequence: string): Findin
 }
 
 /**
- * Describes an obstacle in the form `cause: advice`. The advice may mention the `force` and `fenced`
- * commands, which every service supports.
+ * Describes an obstacle in the form `cause: advice`. The advice may mention the `recover`, `reset` and
+ * `fenced` commands, which every service supports.
  */
 export function describeObstacle(obstacle: Obstacle): string {
   return describeWithQdevice(obstacle) ?? describeGenericObstacle(obstacle, cliName())
@@ -115,8 +124,12 @@ export function nameNodes(nodeids: readonly number[]): string {
 }
 
 /** Tells the operator how to set the voters of a group with the `votequorum` policy. */
-export function forceVotersHint(nodeids: readonly number[]): string {
-  return `run "${cliName()} force --voters ${nodeids.join(',')}" on a node that works`
+export function recoverVotersHint(nodeids: readonly number[]): string {
+  const cli = cliName()
+  return (
+    `stop the service on all hosts but one voter's, run "${cli} recover --voters ${nodeids.join(',')}" there, ` +
+    `and then "${cli} reset --yes" on the others`
+  )
 }
 
 /**

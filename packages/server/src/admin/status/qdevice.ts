@@ -59,7 +59,7 @@ export function describeWithQdevice(obstacle: Obstacle): string | null {
 
   return (
     `this node has all data, but Corosync has no quorum without node ${missingNode}: start it, or restore the network. ` +
-    `Continue alone only while its host is certainly off, and never if the group was forced there. If the qdevice works, run \`${cancelWaitCommand}\`. ` +
+    `Continue alone only while its host is certainly off, and never if the group was recovered there. If the qdevice works, run \`${cancelWaitCommand}\`. ` +
     `If the qdevice is down, run \`${disableQdeviceCommand}\`. As soon as node ${missingNode} is back, undo this with \`${enableQdeviceCommand}\``
   )
 }

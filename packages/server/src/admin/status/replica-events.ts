@@ -160,13 +160,12 @@ function toRingEvent({ ring, nodeids }: ViewEvent, lastRing: string | undefined)
 }
 
 function toRoundEvent(epoch: EpochEvent): NewEvent {
-  const { ballot, coordinator, nodeids, base, roundMs, isForced } = epoch
-  const round = isForced ? 'a forced round' : 'a round'
+  const { ballot, coordinator, nodeids, base, roundMs } = epoch
   const message =
-    `Node ${coordinator} has finished ${round} in ${roundMs} ms: ` +
+    `Node ${coordinator} has finished a round in ${roundMs} ms: ` +
     `epoch ${ballot} of ${nameNodes(nodeids)} starts after entry ${base}`
 
-  return { kind: 'round', level: isForced ? 'warn' : 'info', message, facts: { ...epoch } }
+  return { kind: 'round', level: 'info', message, facts: { ...epoch } }
 }
 
 function toTransferEvent(node: number, transfer: ReplicaEventMap['transfer']): NewEvent {

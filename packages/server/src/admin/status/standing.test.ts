@@ -24,13 +24,10 @@ const healthy = {
 } as unknown as ReplicaStatus
 
 test('a node reports a conflicting history, whether or not it is primary', () => {
-  for (const conflict of [
-    { reason: 'siblings', sides: [[1], [2]] },
-    { reason: 'strangers', nodeids: [2], data: 'both' },
-  ] as const) {
-    for (const primary of [true, false]) {
-      is(summarize([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
-    }
+  const conflict = { reason: 'strangers', nodeids: [2], data: 'both' } as const
+
+  for (const primary of [true, false]) {
+    is(summarize([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
   }
 })
 

@@ -8,7 +8,7 @@
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
-import { type Finding, forceVotersHint, nameNodes } from './operator-messages.ts'
+import { type Finding, nameNodes, recoverVotersHint } from './operator-messages.ts'
 
 type TiebreakerSettings = Pick<QuorumSettings, 'twoNode' | 'device'>
 
@@ -41,7 +41,7 @@ export function* findToleranceProblems(
 function describeFixedVoters(nonVoters: readonly number[], hosts: readonly number[]): Finding {
   // Three or more hosts are better off with `majority`, which needs no fencing. With two, it would tolerate
   // no failure.
-  const fix = hosts.length > 2 ? switchPolicyHint('majority') : forceVotersHint(hosts)
+  const fix = hosts.length > 2 ? switchPolicyHint('majority') : recoverVotersHint(hosts)
 
   return {
     code: 'fixed-voters',

@@ -69,13 +69,12 @@ test('diverged states are a critical problem until they agree, but health probes
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
   equal([(await app.inject('/healthz')).statusCode, (await app.inject('/readyz')).statusCode], [200, 200])
 
-  // The empty nodes replay the log and outvote node 3. To keep its state, an operator would restore a backup
-  // instead.
+  // The empty node replays the log, and so the voters agree again once node 2 has done the same.
   isFixed = true
-  await group.crash(2)
-  await Promise.all([group.restart(1), group.restart(2)])
-  await untilProblem(group, 'lost-data')
-  replica.admin.force({})
+  await group.restart(1)
+  await group.node(1).replica.ready()
+  await restart(group, 2)
+  await group.node(2).replica.ready()
   await untilProblem(group, 'states-differ', false)
 })
 

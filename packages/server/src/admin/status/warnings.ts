@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
-import { forceVotersHint, nameNodes } from './operator-messages.ts'
+import { nameNodes, recoverVotersHint } from './operator-messages.ts'
 
 /**
  * There is no signal that a failed function works again, so a failure is shown for an hour, which is long
@@ -67,6 +67,7 @@ const rules: { readonly [Kind in Notice]: Rule<WarningFor<Kind>> } = {
 
   'fencing-rejected': 'transient',
   'intact-minority': 'transient',
+  recovered: 'transient',
   'setting-reset': 'transient',
   'signal-ignored': 'transient',
   'slow-function': 'transient',
@@ -178,7 +179,7 @@ function describeVoterMismatch(
 ): LastingProblem {
   const { policy } = statusAtWarning.voters
   const fix =
-    policy === 'majority' ? `change the voters with "${cliName()} members"` : forceVotersHint(configured)
+    policy === 'majority' ? `change the voters with "${cliName()} members"` : recoverVotersHint(configured)
 
   return {
     code: 'voters-differ',

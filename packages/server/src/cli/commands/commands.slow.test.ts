@@ -123,7 +123,7 @@ test('a service can back itself up, and its advice without a majority mentions o
 
   for (const nodeid of [2, 3]) await group.crash(nodeid)
   await waitUntil(() => group.node(1).replica.status.obstacle !== null)
-  match((await mail(['status', ...connection])).text, 'mail force --help')
+  match((await mail(['status', ...connection])).text, '`mail recover`')
 
   // Run every command that connects to a node, with placeholders for its arguments.
   const outputs = await Promise.all(

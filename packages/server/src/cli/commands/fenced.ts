@@ -51,7 +51,7 @@ interface FencingReport extends OutputOptions {
 }
 
 /** A service that `--all` reports to. */
-interface Recipient extends HostService {
+interface Recipient extends Omit<HostService, 'cli'> {
   /** The prefix of its output lines. Defaults to the service's name. */
   readonly label?: string
 }

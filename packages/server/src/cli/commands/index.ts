@@ -5,9 +5,9 @@ import type { Command } from '../command-line/index.ts'
 import { addConfigCommands } from './config.ts'
 import { addEventsCommand } from './events.ts'
 import { addFencedCommand } from './fenced.ts'
-import { addForceCommand } from './force.ts'
 import { addMembersCommands } from './members.ts'
 import { addNodeCommands } from './node.ts'
+import { addRecoveryCommands } from './recovery/commands.ts'
 import type { Shell } from './shell.ts'
 import { addStatusCommand } from './status.ts'
 import { addBackupCommand, addStorageCommands } from './storage/commands.ts'
@@ -68,7 +68,7 @@ export function operatorCommands(cli: Command, shell: Shell): void {
   addTokenCommands(cli, shell)
   addTlsCommands(cli, shell)
   addFencedCommand(cli, shell)
-  addForceCommand(cli, shell)
+  addRecoveryCommands(cli, shell)
   addBackupCommand(cli, shell)
 
   cli.commandsGroup('Commands for a backup, or the storage of a stopped node:')

@@ -19,7 +19,7 @@ const responseTimeoutMs = 10_000
 const noRetryDeadlineMs = 1
 
 /** Fetches a local service's status through its operator socket, which requires root. */
-export async function askService({ name, url }: HostService): Promise<AskedService> {
+export async function askService({ name, url }: Pick<HostService, 'name' | 'url'>): Promise<AskedService> {
   await using client = new GroupClient({
     urls: [url],
     webSocket: false,

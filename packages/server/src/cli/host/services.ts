@@ -12,6 +12,9 @@ export interface HostService {
 
   readonly group: string
 
+  /** Path of the installed CLI. */
+  readonly cli: string
+
   /** URL of the operator's socket. */
   readonly url: string
 }
@@ -27,7 +30,7 @@ export function formatMark(name: string): string {
 /** Lists the services on this host, starting with the Debian package's if it is installed. */
 export function listServices(): HostService[] {
   const services: HostService[] = []
-  if (existsSync(packagedUnitPath)) services.push(locateService('quorate', 'quorate'))
+  if (existsSync(packagedUnitPath)) services.push(locateService('quorate', 'quorate', '/usr/bin/quorate'))
 
   const files = existsSync(unitDirectory) ? readdirSync(unitDirectory, { withFileTypes: true }) : []
   for (const file of files) {
@@ -47,10 +50,10 @@ function readInstalledService(file: Dirent): HostService | null {
   const group = /^RuntimeDirectory=(.*)/m.exec(unit)?.[1]
   if (!unit.includes(formatMark(name)) || group === undefined) return null
 
-  return locateService(name, group)
+  return locateService(name, group, `/usr/local/bin/${name}`)
 }
 
-function locateService(name: string, group: string): HostService {
+function locateService(name: string, group: string, cli: string): HostService {
   const socket = readSettings(name)['QUORATE_OPERATOR'] || defaultSocket(group)
-  return { name, group, url: `unix:${socket}` }
+  return { name, group, cli, url: `unix:${socket}` }
 }

@@ -10,7 +10,8 @@ const toolTimeoutMs = 5_000
 /** How far back to search the journal for the reason that a service keeps failing. */
 const recentErrorWindowMs = 120_000
 
-const unitProperties = 'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID'
+const unitProperties =
+  'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Environment,ExecStart'
 
 interface ServiceProblem {
   readonly message: string
@@ -88,7 +89,8 @@ export function findServiceProblem(name: string): ServiceProblem | null {
   }
 }
 
-function findCorosyncProblem(): ServiceProblem | null {
+/** Returns why no service can run on this host, or `null` if Corosync is ready for them. */
+export function findCorosyncProblem(): ServiceProblem | null {
   if (!existsSync(corosyncPaths.key)) {
     return {
       message: 'The service does not run, because this host is not part of a cluster',

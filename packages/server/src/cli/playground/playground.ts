@@ -206,7 +206,7 @@ export class Playground {
   }
 
   /**
-   * Requires both other nodes to be healthy, because only `force` can revive a group that has lost two disks.
+   * Requires both other nodes to be healthy, because only a recovery can revive a group that has lost two disks.
    */
   async #checkWipeIsSafe(target: number): Promise<void> {
     const { nodes } = await this.#refreshState()

@@ -63,7 +63,7 @@ export class ReadCall implements QueryCall {
     // While the group runs an older version, only a linearizable read can tell whether its state has this
     // version's shape.
     const isRunningVersion = machine === undefined || machine.version === node.replica.version
-    this.isStale = isStale && isRunningVersion && !node.isBlank
+    this.isStale = isStale && isRunningVersion && node.servesStaleReads
   }
 
   get caller(): Caller {

@@ -206,7 +206,7 @@ export class MachineEvents extends HistoryFeed {
       return new RequestError(
         410,
         'superseded',
-        'The group was upgraded, forced or restored since this event. Start over without last-event-id',
+        'The group was upgraded, recovered or restored since this event. Start over without last-event-id',
       )
     }
 

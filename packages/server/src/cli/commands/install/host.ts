@@ -25,7 +25,7 @@ const groupAndOtherBits = 0o077
 const configFileMode = 0o644
 
 const validName = /^[a-z][a-z0-9-]{0,30}$/
-const dataDirectoryEntries = /^(storage|lock|lost\+found)$/
+const dataDirectoryEntries = /^(storage|lock|lost\+found|old-.*)$/
 const runtimeDirectoryEntries = /^operator/
 
 interface User {

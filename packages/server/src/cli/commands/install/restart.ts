@@ -19,7 +19,7 @@ export type StartOutcome =
 const pollIntervalMs = 200
 
 /** A node that makes no progress toward a majority for this long needs the operator's help. */
-const blockedAfterMs = 60_000
+const defaultBlockedAfterMs = 60_000
 
 /** How long a startup may take before its status is printed. */
 const quietPeriodMs = 5_000
@@ -30,28 +30,42 @@ const progressStatus = /^(replaying|catching up|migrating|restoring)/
 /** A startup whose outcome is not known yet. */
 type PendingStart = { readonly state: 'queued' } | { readonly state: 'starting'; readonly statusLine: string }
 
-/**
- * Restarts the service. There is no timeout while the node replays its log or catches up, because systemd
- * itself fails a startup that makes no progress.
- */
+/** Restarts the service, and waits for the outcome. */
 export async function restartService(shell: Shell): Promise<StartOutcome> {
-  const unit = `${shell.name}.service`
-  await stopUnit(unit, shell)
-
-  // `reset-failed` also zeroes NRestarts, so any other value from now on means that this startup failed.
-  const startedMs = Date.now()
-  await execute('systemctl', 'reset-failed', unit)
-  await execute('systemctl', 'start', '--no-block', unit)
-
-  return waitForOutcome(startedMs, shell)
+  await stopService(shell)
+  return startService(shell)
 }
 
-async function stopUnit(unit: string, shell: Shell): Promise<void> {
+export async function stopService(shell: Shell): Promise<void> {
   using _notice = announceWait(shell, () => 'the old process to finish its work')
-  await execute('systemctl', 'stop', unit)
+  await execute('systemctl', 'stop', `${shell.name}.service`)
 }
 
-async function waitForOutcome(startedMs: number, { name, signal, problem }: Shell): Promise<StartOutcome> {
+/**
+ * Starts the stopped service, and waits for the outcome. There is no timeout while the node replays its log or
+ * catches up, because systemd itself fails a startup that makes no progress.
+ */
+export async function startService(
+  shell: Shell,
+  blockedAfterMs = defaultBlockedAfterMs,
+): Promise<StartOutcome> {
+  const startedMs = Date.now()
+  await requestStart(shell)
+  return waitForOutcome(startedMs, blockedAfterMs, shell)
+}
+
+/** Asks systemd to start the service, without waiting for it. */
+export async function requestStart({ name }: Shell): Promise<void> {
+  // `reset-failed` also zeroes NRestarts, so any other value from now on means that this startup failed.
+  await execute('systemctl', 'reset-failed', `${name}.service`)
+  await execute('systemctl', 'start', '--no-block', `${name}.service`)
+}
+
+async function waitForOutcome(
+  startedMs: number,
+  blockedAfterMs: number,
+  { name, signal, problem }: Shell,
+): Promise<StartOutcome> {
   const printProgress = withoutRepeats(problem)
   let lastProgressMs = performance.now()
 

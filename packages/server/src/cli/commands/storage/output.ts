@@ -81,7 +81,7 @@ export function formatInspection(inspection: Inspection): string {
 
   const rows = [
     ['replica', formatOwner(owner)],
-    ['group id', formatGroupId(record.group)],
+    ...formatGroupRows(record),
     ['voters', formatVoters(record.voters)],
     ['store id', `${record.storeId}`],
     ['promised', describeBallot(record.promised)],
@@ -169,9 +169,22 @@ function formatOwner({ group, nodeid, machine }: StorageOwner): string {
   return `of group '${group}' on node ${nodeid}, machine '${machine}'`
 }
 
-function formatGroupId(group: StorageRecord['group']): string {
-  if (group === null) return 'none'
-  return `${group.random}, generation ${describeBallot(group.generation)}`
+function formatGroupRows({ group, replacedAtMs }: StorageRecord): string[][] {
+  if (group === null) return [['group id', 'none']]
+
+  const rows = [
+    ['group id', `${group.random}`],
+    ['origin', `${group.origin}`],
+    ['recovered', group.startedMs === 0 ? 'never' : formatTime(group.startedMs)],
+  ]
+  if (replacedAtMs !== null)
+    rows.push(['replaced', `by a group that was recovered at ${formatTime(replacedAtMs)}`])
+  return rows
+}
+
+/** Falls back to the number, because a peer can name a time beyond the range of `Date`. */
+function formatTime(timeMs: number): string {
+  return new Date(timeMs).toJSON() ?? `${timeMs} ms`
 }
 
 function formatVoters({ nodeids, policy, next }: StorageRecord['voters']): string {

@@ -1,0 +1,176 @@
+// The checks before a recovery, and the behaviour of a node that a recovery has replaced.
+// test/program/safeguards.slow.test.ts covers the probes of other hosts.
+
+import { join } from 'node:path'
+import type { RecoveryPlan } from '@quorate/client'
+import { Nodes, resultOf } from '@quorate/client/base'
+import { errorOf } from '@quorate/client/internal'
+import { MemoryDisk, recover } from '@quorate/core'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { test } from 'uvu'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import { openOperatorSocket } from '../../adapters/http/operator-socket.ts'
+import { isReplacedByWorkingGroup } from '../../cli/commands/recovery/reset.ts'
+import { openCounters } from '../../counter.test-support.ts'
+
+const folder = temporaryFolder('recovery-check')
+
+/** Three nodes, whose disks the test can recover or replace while a node is down. */
+async function open() {
+  const disks = new Map([1, 2, 3].map((nodeid) => [nodeid, new MemoryDisk()]))
+  const openDisk = (nodeid: number) => (disks.get(nodeid) as MemoryDisk).open()
+  const group = await openCounters({
+    limits: { deadlineMs: 200 },
+    optionsOf: (nodeid) => ({ storage: openDisk(nodeid) }),
+  })
+  const statusOf = (nodeid: number) => group.node(nodeid).replica.status
+
+  async function ask(nodeid: number, path: string, body: object = {}) {
+    const socketPath = join(folder, `${nodeid}`)
+    await using _socket = await openOperatorSocket(group.node(nodeid).app, socketPath)
+
+    const client = new Nodes([`unix:${socketPath}`], {})
+    const response = await client.current.attempt({ method: 'POST', path, body, responseTimeoutMs: 60_000 })
+    client.close()
+
+    ok('status' in response)
+    return response
+  }
+
+  return {
+    group,
+    statusOf,
+    ask,
+
+    /** Returns the plan, or the error as `CODE: MESSAGE`. */
+    async check(nodeid: number, input: object = {}): Promise<RecoveryPlan | string> {
+      const response = await ask(nodeid, '/queries/admin/checkRecovery', input)
+      if (response.status === 200) return resultOf<{ result: RecoveryPlan }>(response).result
+
+      const { code, message } = errorOf(response)
+      return `${code}: ${message}`
+    },
+
+    /** Waits until all running nodes know why they are blocked, and have told each other. */
+    async untilBlocked(): Promise<void> {
+      const isKnownAsBlocked = (nodeid: number): boolean =>
+        group.nodes.every(({ service }) =>
+          service.status.nodes.some(({ node, state }) => node === nodeid && state === 'no-quorum'),
+        )
+
+      await waitUntil(() =>
+        group.nodes.every(
+          ({ replica: { status } }) => status.obstacle && isKnownAsBlocked(status.self.nodeid),
+        ),
+      )
+    },
+
+    async empty(nodeid: number): Promise<void> {
+      await group.crash(nodeid)
+      disks.set(nodeid, new MemoryDisk())
+    },
+
+    async recover(nodeid: number): Promise<void> {
+      await group.crash(nodeid)
+      await recover(openDisk(nodeid))
+      await group.restart(nodeid)
+    },
+
+    [Symbol.asyncDispose]: () => group.close(),
+  }
+}
+
+test('a recovery is rejected on every node of a healthy group, and beside a healthy majority', async () => {
+  await using nodes = await open()
+
+  for (const nodeid of [1, 2, 3]) match(`${await nodes.check(nodeid)}`, /^rejected: .*The group works/)
+  match(`${await nodes.check(1, { voters: [1] })}`, /^bad-request: --voters is only for/)
+
+  nodes.group.network.partition([[1], [2, 3]])
+  await waitUntil(() => nodes.statusOf(1).obstacle !== null)
+  await nodes.group.node(2).replica.barrier()
+  match(`${await nodes.check(1)}`, /^(majority-elsewhere|node-unverified)/)
+})
+
+test('a recovery is rejected while Corosync is down, because the node knows nothing about the others', async () => {
+  await using nodes = await open()
+
+  nodes.group.network.crashNode(1)
+  await waitUntil(() => nodes.statusOf(1).members.length === 0)
+
+  match(`${await nodes.check(1)}`, /^rejected: .*Corosync is down/)
+})
+
+test('the last node may recover, and learns which nodes could not be asked', async () => {
+  await using nodes = await open()
+  await nodes.group.node(1).replica.submit.add(1)
+
+  await Promise.all([2, 3].map((nodeid) => nodes.group.crash(nodeid)))
+  await nodes.untilBlocked()
+  const plan = (await nodes.check(1)) as RecoveryPlan
+
+  equal([plan.index, plan.running], [nodes.statusOf(1).stored?.last, []])
+  match(plan.warnings.join(), /node 2 could not be asked.*node 3 could not be asked/)
+})
+
+test('with two empty disks, only the node with data may recover', async () => {
+  await using nodes = await open()
+
+  await Promise.all([2, 3].map(nodes.empty))
+  await Promise.all([2, 3].map((nodeid) => nodes.group.restart(nodeid)))
+  await nodes.untilBlocked()
+
+  match(`${await nodes.check(2)}`, /^rejected: .*does not have the group's data/)
+  equal(((await nodes.check(1)) as RecoveryPlan).running, [2, 3])
+})
+
+test('of two survivors, only the one that has applied more may recover', async () => {
+  await using nodes = await open()
+  const { group } = nodes
+
+  // Node 1 loses its vote, so that it makes no majority with node 2, and then misses a write.
+  await group.node(1).replica.admin.changeVoters({ remove: [1] })
+  await group.crash(1)
+  await group.node(2).replica.submit.add(1)
+  await group.crash(3)
+  await group.restart(1)
+  await nodes.untilBlocked()
+
+  match(`${await nodes.check(1)}`, /^rejected: .*Node 2 has more data/)
+  equal(((await nodes.check(2)) as RecoveryPlan).running, [1])
+})
+
+test('a replaced node advises a reset, and shows its data to no client', async () => {
+  await using nodes = await open()
+  const { group } = nodes
+  await group.node(2).replica.submit.add(1)
+
+  await nodes.recover(1)
+  const { app, service } = group.node(2)
+  await waitUntil(() => isReplacedByWorkingGroup(service.status), 'node 2 sees the recovered node')
+
+  const { standing } = service.status
+  equal(
+    [standing.code, /Run "quorate reset" on the host of node 2$/.test(standing.message)],
+    ['replaced', true],
+  )
+  match(`${await nodes.check(2)}`, /^rejected: .*quorate reset/)
+  match((await app.inject('/metrics')).body, /^quorate_replaced 1$/m)
+
+  const reads = ['/value?stale=true', '/queries/admin/settings?stale=true', '/queries/admin/log']
+  for (const url of reads) is((await app.inject(url)).statusCode, 503, url)
+  is((await nodes.ask(2, '/queries/admin/log')).status, 200)
+
+  // The recovered node is healthy, and has counted its warning.
+  const recovered = group.node(1)
+  not.ok(isReplacedByWorkingGroup(recovered.service.status))
+  not.ok(recovered.service.status.problems.some(({ node, isCritical }) => node === 1 && isCritical))
+  match((await recovered.app.inject('/metrics')).body, 'quorate_warnings_total{notice="recovered"} 1')
+
+  // Without a working group in sight, a reset needs a confirmation again.
+  await group.crash(1)
+  await waitUntil(() => !isReplacedByWorkingGroup(service.status), 'node 2 sees no ready node')
+})
+
+test.run()

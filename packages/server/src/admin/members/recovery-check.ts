@@ -1,0 +1,136 @@
+// The query with which `recover` asks a running node whether the group should be recovered from its data.
+//
+// The recovery itself happens on the stopped node (cli/commands/recovery). It retires every other node that
+// it meets, so a mistake takes a healthy group out of service. This query therefore rejects a recovery unless
+// the group is known to be blocked, and this node has the best data that is left.
+
+import type { NodeReport, RecoveryPlan } from '@quorate/client'
+import type { ReplicaStatus } from '@quorate/core'
+import { z } from 'zod'
+import { RequestError } from '../../errors.ts'
+import { cliName } from '../../service/cli-name.ts'
+import { strict } from '../../service/schemas.ts'
+import { define, nodeidSchema } from '../define.ts'
+import { describeOutage, nameNodes } from '../status/operator-messages.ts'
+import { checkOtherNodes } from './other-nodes.ts'
+
+type Voters = readonly number[] | undefined
+
+export const checkRecoveryQuery = define.query({
+  role: 'operator',
+  summary:
+    "Checks whether the group should be recovered from this node. Only the operator's socket serves this",
+  input: strict({
+    voters: z
+      .array(nodeidSchema)
+      .min(1)
+      .optional()
+      .describe('Voters of the recovered group, with votequorum'),
+  }),
+  result: z
+    .object({
+      index: z.int().describe("The last entry of this node's log, from which the group would continue"),
+      running: z
+        .array(z.int())
+        .readonly()
+        .describe('The other nodes that run, and would need a reset if they have data'),
+      warnings: z.array(z.string()).readonly().describe('The nodes that could still continue the old group'),
+    })
+    .meta({ title: 'RecoveryPlan', description: 'What a recovery from one node would do' }),
+  async run({ voters }, { address, node, context }): Promise<RecoveryPlan> {
+    if (address !== 'socket') {
+      const message = `Only the operator's socket checks a recovery. Run "${cliName()} recover" on the host of this node`
+      throw new RequestError(403, 'forbidden', message)
+    }
+
+    checkRecovery(node.replica.status, node.status.nodes, voters)
+    const warnings = await checkOtherNodes(node, context.endpoint)
+
+    // The probes take seconds, in which the missing nodes may have returned.
+    const { status } = node.replica
+    checkRecovery(status, node.status.nodes, voters)
+
+    return { index: status.stored?.last ?? 0, running: listOtherMembers(status), warnings }
+  },
+})
+
+/**
+ * Runs the checks that need only this node's own knowledge.
+ *
+ * @param voters the operator's choice of voters, if any
+ * @throws {RequestError} `rejected` with the reason, or `bad-request` if `voters` is not allowed
+ */
+export function checkRecovery(status: ReplicaStatus, reports: readonly NodeReport[], voters: Voters): void {
+  checkVoters(status, voters)
+
+  const reason = findOwnObjection(status, voters) ?? findBetterNode(status, reports)
+  if (reason !== null) throw new RequestError(409, 'rejected', `Nothing was recovered. ${reason}`)
+}
+
+function checkVoters({ voters: { policy, nodeids }, self }: ReplicaStatus, voters: Voters): void {
+  if (policy === 'majority' && voters !== undefined) {
+    const message = `--voters is only for the policy votequorum. This node becomes the only voter, and "${cliName()} members" changes the voters of a working group`
+    throw new RequestError(400, 'bad-request', message)
+  }
+
+  if (policy === 'votequorum' && !(voters ?? nodeids).includes(self.nodeid)) {
+    const message = `This node (${self.nodeid}) must be a voter of the recovered group. Include it in --voters`
+    throw new RequestError(400, 'bad-request', message)
+  }
+}
+
+/** Returns why this node's own status speaks against a recovery, or `null` if it does not. */
+function findOwnObjection(status: ReplicaStatus, voters: Voters): string | null {
+  const { primary, obstacle, stored, applied, quorate } = status
+
+  if (stored === null) {
+    return 'This node has no data directory, so it loses its data when it stops. Restart all nodes, which starts an empty group'
+  }
+  if (primary) return findObjectionWhileWorking(status, voters)
+
+  // Without an obstacle, the node is catching up, or its round may still succeed.
+  if (obstacle === null || obstacle.reason === 'replaced') return describeOutage(status)
+  if (applied === 0) return "This node does not have the group's data. Recover a node that has it"
+
+  if (status.voters.policy === 'votequorum' && quorate !== true) {
+    return 'Corosync has no quorum here, so the recovered group could not start. First restore that quorum: see docs/operations/pacemaker.md'
+  }
+  return null
+}
+
+/** The only reason to recover a group that works is to change its voters, with the policy `votequorum`. */
+function findObjectionWhileWorking(status: ReplicaStatus, voters: Voters): string | null {
+  if (voters === undefined) {
+    return `The group works on this node. If it does not respond because other nodes hang, stop those first. See "${cliName()} status"`
+  }
+
+  const others = listOtherMembers(status)
+  if (others.length === 0) return null
+  return `The group works, and would lose what it confirms while this node restarts. First stop the service on ${nameNodes(others)}`
+}
+
+/** Names a node in the view whose data is newer, or returns `null` if there is none. */
+function findBetterNode(status: ReplicaStatus, reports: readonly NodeReport[]): string | null {
+  // The indexes of another group's log say nothing about this one.
+  const strangers = status.conflict?.nodeids ?? []
+  const members = listOtherMembers(status).filter((nodeid) => !strangers.includes(nodeid))
+  const inView = reports.filter(({ node }) => members.includes(node))
+
+  const silent = members.filter(
+    (nodeid) => !inView.some(({ node, state }) => node === nodeid && state !== 'silent'),
+  )
+  if (silent.length > 0) {
+    return `The service runs on ${nameNodes(silent)}, but does not report how much data it has. Try again in a moment, or stop it there`
+  }
+
+  const isReplaced = ({ problems }: NodeReport): boolean => problems.some(({ code }) => code === 'replaced')
+  const [best] = inView.filter((report) => !isReplaced(report)).sort((a, b) => b.applied - a.applied)
+  if (best === undefined || best.applied <= status.applied) return null
+
+  return `Node ${best.node} has more data: it has applied entry ${best.applied}, and this node only entry ${status.applied}. Run "${cliName()} recover" there`
+}
+
+function listOtherMembers({ members, self }: ReplicaStatus): number[] {
+  const nodeids = new Set(members.map(({ nodeid }) => nodeid))
+  return [...nodeids].filter((nodeid) => nodeid !== self.nodeid)
+}
