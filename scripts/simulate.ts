@@ -28,7 +28,7 @@ const settings = [
   new Option('--policy <policy>', 'quorum policy').choices(['majority', 'votequorum'] as const),
   new Option(
     '--operator <kind>',
-    'when an operator forces a round (asked: only if the group cannot continue otherwise; hasty: also without need)',
+    'when an operator recovers the group (asked: only if the group cannot continue otherwise; hasty: also without need)',
   ).choices(['never', 'asked', 'hasty'] as const),
   new Option('--strangers <n>', 'nodes with a wrong configuration').argParser(wholeNumber()),
   new Option('--upgrade <yes|no>', 'whether versions of the machine change under load').choices([

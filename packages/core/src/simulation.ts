@@ -39,6 +39,7 @@ export {
   electorates,
   type GroupId,
   isMajority,
+  isRecovered,
   replaces,
   sameNodes,
   sameVoters,

@@ -189,9 +189,9 @@ export class ClientHistory {
     command.operation = { ...operation, output: toOutput(response), returnedAt }
   }
 
-  /** There is only one generation, because no operator forces a round in these runs. */
+  /** There is only one history, because no operator recovers the group in these runs. */
   get #appliedCommands(): AppliedCommands {
-    return this.#group.invariants.generations.first.commands
+    return this.#group.invariants.histories.first.commands
   }
 }
 

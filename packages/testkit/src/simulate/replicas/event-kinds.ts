@@ -114,16 +114,21 @@ export const replicaEventKinds = [
   'stranger takes part',
   'REFUSE: stranger',
   'obstacle: groups',
-
-  // Forced rounds
-  'obstacle: siblings',
-  'operator chooses between sibling generations',
-  'operator forces a round although voters are missing',
-  'operator chooses whose log the group continues',
-  'operator removes an obstacle',
-  'forced epoch adopted',
   'state archived',
-  'committed entries given up by force',
+
+  // Recoveries
+  'operator recovers a blocked group',
+  'operator recovers in haste',
+  'recovery rejected: the replica is blank',
+  'recovery interrupted before its write',
+  'recovery gives up committed entries',
+  'recovery of a retired replica',
+  'recovery in a joint epoch',
+  'recovery ranks before an earlier one',
+  'recovered group started',
+  'obstacle: replaced',
+  'operator resets a replica',
+  'operator returns the votes after a recovery',
 
   // Voter changes
   'change of the voters ordered',
@@ -132,7 +137,6 @@ export const replicaEventKinds = [
   'joint epoch replaces all voters',
   'joint epoch installed again',
   'joint epoch ended',
-  'joint epoch ended by force',
   'divergent tails of a joint epoch',
   'rejoined after a missed change of the voters',
   'process restarted, because it lists none of the voters',

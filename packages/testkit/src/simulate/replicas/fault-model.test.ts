@@ -1,37 +1,39 @@
 // The fault model must never let a run destroy every copy of the group's data.
 
-import { noBallot } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
+import { equal, is } from 'uvu/assert'
 import { FaultModel } from './fault-model.ts'
 
 const voters = [1, 2, 3]
-const standby = 4
-const forcedGeneration = { ...noBallot, number: 1 }
+const first = { random: 1, origin: 1, startedMs: 0 }
+const recovered = { random: 2, origin: 1, startedMs: 5000 }
 
-/** All voters have the first generation, and only the standby has stored a forced one. */
-function withForcedStandby(): FaultModel {
+/** All voters had the first group's data, and then node 3 was recovered. */
+function afterRecovery(): FaultModel {
   const model = new FaultModel({ nodeids: voters, policy: 'majority' })
-  for (const nodeid of voters) model.onEpochStored(nodeid, noBallot)
+  for (const nodeid of voters) model.onEpochStored(nodeid, first)
 
-  model.onEpochStored(standby, forcedGeneration)
+  model.onRecovered(3, recovered, { nodeids: [3], policy: 'majority' })
   return model
 }
 
 function listExpendableNodes(model: FaultModel): number[] {
-  return [...voters, standby].filter((nodeid) => model.mayLose(nodeid, 'all-but-one'))
+  return voters.filter((nodeid) => model.mayLose(nodeid, 'all-but-one'))
 }
 
-test('no store may be lost while only a standby has the forced generation', () => {
-  equal(listExpendableNodes(withForcedStandby()), [])
+test('after a recovery, only the stores of the old group may be lost', () => {
+  equal(listExpendableNodes(afterRecovery()), [1, 2])
 })
 
-test('the other stores may be lost once a voter has the forced generation', () => {
-  const model = withForcedStandby()
+test('a recovery that ranks before the latest one changes nothing', () => {
+  const model = afterRecovery()
 
-  model.onEpochStored(1, forcedGeneration)
+  is(
+    model.onRecovered(1, { ...recovered, random: 3, startedMs: 1000 }, { nodeids: [1], policy: 'majority' }),
+    false,
+  )
 
-  equal(listExpendableNodes(model), [2, 3, standby])
+  equal(listExpendableNodes(model), [1, 2])
 })
 
 test.run()

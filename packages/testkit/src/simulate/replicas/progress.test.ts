@@ -15,7 +15,7 @@ const seed = 1
 /** The id of the wrongly configured node, which the operator repairs and restarts. */
 const stranger = 4
 
-/** Creates a world at rest, in which three voters cannot start an epoch. No operator will force a round. */
+/** Creates a world at rest, in which three voters cannot start an epoch. No operator will recover the group. */
 function createBlockedGroup(reason: string) {
   const setting = drawSetting(seed, {
     nodes: 3,

@@ -26,10 +26,8 @@ const rare: readonly ReplicaEventKind[] = [
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',
   'build too old for its storage',
-  'committed entries given up by force',
   'installed with fewer than a majority of intact logs',
   'installed without fenced voters',
-  'joint epoch ended by force',
   'divergent tails of a joint epoch',
   'process restarted, because it lists none of the voters',
 ]

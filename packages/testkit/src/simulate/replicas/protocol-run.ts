@@ -5,7 +5,6 @@ import type { Incarnation, Index, Machine, ReplicatedState } from '@quorate/core
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import { mixSeeds, Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'
-import type { Generation } from './invariants/generations.ts'
 import type { CommandId } from './invariants/responses.ts'
 import type { SubmitResult } from './open-requests.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
@@ -135,12 +134,12 @@ export class TestWorkload implements Workload {
   }
 
   onEvents(replica: Replica, index: Index, events: readonly unknown[]): void {
-    const generation = this.#resolveGeneration(replica)
+    const history = this.#group.invariants.histories.of(replica.state)
 
     for (const event of events as readonly MachineEvent[]) {
       switch (event.what) {
         case 'command':
-          generation?.commands.onApplied(replica.nodeid, event.name, index)
+          history.commands.onApplied(replica.nodeid, event.name, index)
           break
         case 'timer':
           this.#group.census.count('timer fired inside the machine')
@@ -195,16 +194,12 @@ export class TestWorkload implements Workload {
     }
 
     const { index } = outcome.result as WriteResult
-    this.#resolveGeneration(replica)?.commands.onResponse(id, index)
+    this.#group.invariants.histories.of(replica.state).commands.onResponse(id, index)
     this.#group.confirm(replica, 'write', index, invokedAt)
   }
 
   #read(replica: Replica): void {
     const invokedAt = this.#group.instant
     replica.read(() => this.#group.confirm(replica, 'read', replica.loop.replicated.index, invokedAt))
-  }
-
-  #resolveGeneration({ nodeid, state }: Replica): Generation | undefined {
-    return this.#group.invariants.generations.resolve(nodeid, state)
   }
 }

@@ -38,7 +38,7 @@ export interface Setting extends ReplicaBounds {
   /** Voters that make a ring quorate: more than half of them, or any one, as with corosync's `two_node`. */
   readonly quorate: 'majority' | 'any'
 
-  /** When an operator forces a round: never, only if the replicas cannot decide, or even needlessly. */
+  /** When an operator recovers the group: never, only if the replicas cannot decide, or even needlessly. */
   readonly operator: 'never' | 'asked' | 'hasty'
 
   /** Number of misconfigured nodes, which use the group's name but do not belong to it. */

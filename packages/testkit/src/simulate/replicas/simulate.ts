@@ -268,7 +268,7 @@ function drawRunSetting(spec: RunSpec): Setting {
     standbys: 0,
     changes: false,
     losesMajority: false,
-    // Without forced rounds, confirmed commands are never lost.
+    // Without recoveries, confirmed commands are never lost.
     operator: 'never',
   })
 }

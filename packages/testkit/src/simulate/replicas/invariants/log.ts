@@ -2,8 +2,7 @@
 // (I3).
 //
 // Logs are compared by their chain at an index, which is a hash of all entries up to that index. Each checker
-// covers one generation of the group, and may inherit a parent generation's records up to `branchIndex`
-// (generations.ts).
+// covers one group. After a recovery, it inherits the old group's records up to `branchIndex` (histories.ts).
 
 import {
   type Ballot,

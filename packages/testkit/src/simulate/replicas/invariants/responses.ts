@@ -1,8 +1,8 @@
 // Checks the invariants that clients can observe: commands are applied at most once (I5), and histories are
 // linearizable (I6).
 //
-// Each checker covers one generation of the group. When a forced round starts a new generation, its checkers
-// inherit their parents' records up to `branchIndex`, the last log index that both generations share.
+// Each checker covers one group. The checkers of a recovered group inherit the old group's records up to
+// `branchIndex`, the last log index that both groups share.
 
 import type { Incarnation, Index } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
