@@ -16,7 +16,7 @@
  * The model leaves out:
  *
  * - any other number of voters, and more than three proposals;
- * - learners, standbys, joiners, snapshots, changes of the voters, `force` and the policy `votequorum`;
+ * - learners, standbys, joiners, snapshots, changes of the voters, recovery and the policy `votequorum`;
  * - lost disks, and collisions of the hash;
  * - other epochs: all voters start in this one, and index 0 is the last entry that they all know to be committed;
  * - losses at a merge (F2), which R5.12 keeps out of an epoch;

@@ -16,7 +16,7 @@
  * - the entries' contents, because epoch.pml checks that a committed index always has the same entry;
  * - rounds and ballots: it assumes that the base contains all earlier commits (I2);
  * - the reader's next epoch, in which open reads start over, and restarts of the reader;
- * - other numbers of voters, changes of the voters, `force` and the policy `votequorum`;
+ * - other numbers of voters, changes of the voters, recovery and the policy `votequorum`;
  * - losses at a merge (F2), which R5.12 keeps out of an epoch;
  * - a second reader, the direct channel (reads.pml), and whether every read is eventually served.
  *

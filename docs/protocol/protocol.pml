@@ -12,7 +12,7 @@
  * 4. Store ids decide only which blank nodes are intact (R2.2). So an epoch keeps just these nodes.
  * 5. The rules treat all nodes alike. So each step ends by sorting them, unless `KEEP_NAMES` is defined.
  *
- * The model assumes that the ack bounds are right, which epoch.pml checks. It leaves out learners, bootstrap, `force`,
+ * The model assumes that the ack bounds are right, which epoch.pml checks. It leaves out learners, bootstrap, recovery,
  * the policy `votequorum`, reads, time and versions, the messages that a merge loses (F2), and reserved ballots
  * (R5.46), all of which the simulation covers. Neither has restores, or a disk that returns after it was replaced.
  *

@@ -32,6 +32,7 @@ const violations = {
   'probe.pml': 'serves a stale read',
   'protocol.pml': 'loses a committed entry',
   'reads.pml': 'serves a stale read',
+  'recovery.pml': 'continues a replaced group or loses its data',
   'votequorum.pml': 'splits the group',
 }
 
