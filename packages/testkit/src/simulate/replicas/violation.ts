@@ -15,7 +15,7 @@
  * - `your invariant`: the caller's own invariant.
  */
 export type InvariantName =
-  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12}`
+  | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 13}`
   | 'R5.12'
   | 'R7.5'
   | 'stopped'
