@@ -4,10 +4,9 @@
 import { setImmediate } from 'node:timers/promises'
 import { defineService, openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
-import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
+import { hangLimitMs, waitForValue, waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
-import { defineRows, Hosts, quorate } from './hosts.test-support.ts'
+import { checkRecovery, defineRows, Hosts } from './hosts.test-support.ts'
 
 /** The network fails while nodes 1 and 2 append different rows at the same index. All nodes then stop. */
 async function splitLogs(hosts: Hosts): Promise<void> {
@@ -42,22 +41,28 @@ async function serve(hosts: Hosts, nodeid: number) {
 }
 
 for (const chosen of [1, 2]) {
-  test(`force continues with the log that the operator names: node ${chosen}`, async () => {
+  test(`the group is recovered from the log that the operator chooses: node ${chosen}`, async () => {
     await using hosts = new Hosts()
     await splitLogs(hosts)
 
-    await using first = await serve(hosts, 1)
-    await using second = await serve(hosts, 2)
-    const socket = hosts.unusedPath()
-    await first.listenForOperator(socket)
-    await waitUntil(() => first.replica.status.obstacle?.reason === 'ambiguous')
+    {
+      await using first = await serve(hosts, 1)
+      await using second = await serve(hosts, 2)
+      const node = chosen === 1 ? first : second
+      const socket = hosts.unusedPath()
+      await node.listenForOperator(socket)
 
-    await quorate('force', '--missing', '3', '--log-of', `${chosen}`, '--operator', socket)
-
-    await first.replica.submit.add('later')
-    for (const { replica } of [first, second]) {
-      equal(await replica.read((state) => [...state.rows]), ['confirmed', `from ${chosen}`, 'later'])
+      await waitUntil(() => node.replica.status.obstacle?.reason === 'ambiguous')
+      await waitForValue(() => checkRecovery(socket), /^allowed/)
     }
+
+    const other = chosen === 1 ? 2 : 1
+    await hosts.start([other])
+    await hosts.recover(chosen)
+    await hosts.waitForObstacle(other, 'replaced')
+    await hosts.reset([other])
+
+    await hosts.assertRows(['confirmed', `from ${chosen}`])
   })
 }
 

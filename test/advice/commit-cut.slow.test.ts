@@ -38,13 +38,11 @@ async function provokeCommitCut(hosts: Hosts): Promise<void> {
   match(error.message, /ends at index 1, but this replica has committed.*directory away.*restore that backup/)
 }
 
-test('the stopped replica starts empty to keep the data of the group', async () => {
+test('the stopped replica is reset to keep the data of the group', async () => {
   await using hosts = new Hosts()
   await provokeCommitCut(hosts)
 
-  await hosts.stop([1])
-  hosts.moveAway([1])
-  await hosts.start([1])
+  await hosts.reset([1])
 
   await hosts.assertRows(['old', 'new'])
 })

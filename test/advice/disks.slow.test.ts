@@ -22,15 +22,14 @@ async function damage(hosts: Hosts, nodeid: number): Promise<void> {
   is(await hosts.start([nodeid]).catch(({ code }) => code), 'Malformed')
 }
 
-test('voters with damaged directories start empty, one at a time', async () => {
+test('voters with damaged directories are reset, one at a time', async () => {
   await using hosts = new Hosts()
   await hosts.start()
   await hosts.add('first')
 
   for (const nodeid of [1, 2, 3]) {
     await damage(hosts, nodeid)
-    hosts.moveAway([nodeid])
-    await hosts.start([nodeid])
+    await hosts.reset([nodeid])
     await hosts.replica(nodeid).ready()
   }
 
@@ -75,28 +74,27 @@ test('with votequorum, a running voter refills a damaged directory', async () =>
   await hosts.add('first')
   await damage(hosts, 1)
 
-  hosts.moveAway([1])
-  await hosts.start([1])
+  await hosts.reset([1])
 
   await hosts.assertRows(['first'])
 })
 
-test('with votequorum, damage on the voter that stopped last needs force', async () => {
+test('with votequorum, damage on the voter that stopped last needs a recovery', async () => {
   await using hosts = new Hosts([1, 2], { policy: 'votequorum' })
   await hosts.start()
   await hosts.add('first')
   await hosts.stop([2])
   await damage(hosts, 1)
 
-  hosts.moveAway([1])
-  await hosts.start()
+  await hosts.reset([1])
+  await hosts.start([2])
   await hosts.waitForObstacle(2, 'lost-data')
-  hosts.replica(2).admin.force({})
+  await hosts.recover(2)
 
   await hosts.assertRows(['first'])
 })
 
-test("if all voters are empty, force continues with a learner's data", async () => {
+test("if all voters are empty, the group is recovered from a learner's data", async () => {
   const voters = [1, 2, 3]
   await using hosts = new Hosts([...voters, 4], { voters })
   await hosts.start(voters)
@@ -112,9 +110,13 @@ test("if all voters are empty, force continues with a learner's data", async () 
     const { obstacle } = hosts.replica(nodeid).status
     return obstacle?.reason === 'bootstrap' && obstacle.missing.length === 0
   }
-  const reporter = await waitUntil(() => [...voters, 4].find(reportsEarlierGroup))
+  await waitUntil(() => [...voters, 4].some(reportsEarlierGroup))
 
-  hosts.replica(reporter).admin.force({})
+  // All nodes must list the learner as a voter first, and it must reopen as one.
+  const listed = { voters: [...voters, 4] }
+  await hosts.stop()
+  await hosts.start(voters, listed)
+  await hosts.recover(4, listed)
 
   await hosts.assertRows(['first'])
 })

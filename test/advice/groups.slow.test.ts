@@ -30,9 +30,7 @@ test('nodes that each listed only themselves join the chosen node, and become vo
   hosts.network.heal()
   await waitUntil(() => hosts.replica(2).status.conflict !== null)
 
-  await hosts.stop([1, 3])
-  hosts.moveAway([1, 3])
-  await hosts.start([1, 3])
+  await hosts.reset([1, 3])
   await hosts.add('joined')
   await hosts.replica(2).admin.changeVoters({ add: [1, 3] })
 
@@ -40,7 +38,7 @@ test('nodes that each listed only themselves join the chosen node, and become vo
   await hosts.assertRows(['from 2', 'joined'])
 })
 
-test('after a restore on two hosts, one of them starts empty and joins the other', async () => {
+test('after a restore on two hosts, one of them is reset and joins the other', async () => {
   await using hosts = new Hosts()
   await hosts.start()
   await hosts.add('a')
@@ -54,8 +52,7 @@ test('after a restore on two hosts, one of them starts empty and joins the other
 
   await hosts.stop([1])
   await hosts.backUp(hosts.directory(1))
-  hosts.moveAway([1])
-  await hosts.start([1])
+  await hosts.reset([1])
 
   await hosts.assertRows(['a'])
 })
@@ -74,13 +71,15 @@ test('empty voters between two groups continue with the group that the operator 
   await hosts.start(nodeids)
   await hosts.waitForObstacle(1, 'groups')
 
-  await hosts.stop([5])
-  hosts.moveAway([5])
-  await hosts.start([5], { role: 'learner' })
+  await hosts.reset([5], { role: 'learner' })
 
-  // No voter has the data of the remaining group, so the status now advises force.
+  // No voter has the data of the remaining group, so the status now advises a recovery.
   await hosts.waitForObstacle(1, 'bootstrap')
-  hosts.replica(1).admin.force({})
+  const listed = { voters: [...nodeids, 4] }
+  await hosts.stop()
+  await hosts.start(nodeids, listed)
+  await hosts.start([5], { ...listed, role: 'learner' })
+  await hosts.recover(4, listed)
 
   await hosts.assertRows(['with 4'])
 })
@@ -130,13 +129,11 @@ const conflicts = [
 ]
 
 for (const { reason, provoke, groupRows } of conflicts) {
-  test(`${reason}: the stopped replica starts empty to keep the data of the group`, async () => {
+  test(`${reason}: the stopped replica is reset to keep the data of the group`, async () => {
     await using hosts = new Hosts()
     await provoke(hosts)
 
-    await hosts.stop([1])
-    hosts.moveAway([1])
-    await hosts.start([1])
+    await hosts.reset([1])
 
     await hosts.assertRows(groupRows)
   })

@@ -5,12 +5,13 @@
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { connect, ServiceError } from '@quorate/client'
 import { defineMachine, MemoryNetwork, openReplica, type Replica, type ReplicaOptions } from '@quorate/core'
 import { openStorage } from '@quorate/storage'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is } from 'uvu/assert'
-import { finish } from '../../services/quorate/src/program.test-support.ts'
+import { finish, timeouts } from '../../services/quorate/src/program.test-support.ts'
 
 /**
  * Defines a machine whose state is a list of rows. Different functions for `toRow` stand for different
@@ -32,6 +33,31 @@ export async function quorate(...args: string[]): Promise<string> {
   const { code, out, problems } = await finish(...args)
   is(code, 0, problems.join('\n'))
   return out.join('\n')
+}
+
+/**
+ * Asks a running node whether it may be recovered, as `recover` does before it stops an installed service.
+ * Returns `allowed: WARNINGS`, or the error as `CODE: MESSAGE`.
+ */
+export async function checkRecovery(socket: string, voters?: readonly number[]): Promise<string> {
+  await using client = connect([`unix:${socket}`], timeouts)
+
+  try {
+    const { warnings } = await client.admin.query.checkRecovery({ voters })
+    return `allowed: ${warnings}`
+  } catch (error) {
+    if (!(error instanceof ServiceError)) throw error
+    return `${error.code}: ${error.message}`
+  }
+}
+
+export async function recoverDirectory(directory: string, ...args: string[]): Promise<void> {
+  await quorate('recover', '--storage', directory, '--unchecked', '--yes', ...args)
+}
+
+/** @returns the directory that now has the old data */
+export async function resetDirectory(directory: string): Promise<string> {
+  return JSON.parse(await quorate('reset', '--storage', directory, '--yes', '--json')).oldData
 }
 
 /** Chooses a data directory as "Find the newest data" in docs/operations/storage.md says. */
@@ -101,6 +127,20 @@ export class Hosts {
     await Promise.all(replicas.map((replica) => replica.ready()))
     await replicas[0]?.submit.add(row)
     await Promise.all(replicas.map((replica) => replica.barrier()))
+  }
+
+  /** Recovers the group from a node's data with the CLI, and restarts the node. */
+  async recover(nodeid: number, options: Options = {}): Promise<void> {
+    if (this.#running.has(nodeid)) await this.stop([nodeid])
+    await recoverDirectory(this.directory(nodeid))
+    await this.start([nodeid], options)
+  }
+
+  /** Resets nodes with the CLI, and restarts them. */
+  async reset(nodeids: readonly number[], options: Options = {}): Promise<void> {
+    await this.stop(nodeids.filter((nodeid) => this.#running.has(nodeid)))
+    for (const nodeid of nodeids) await resetDirectory(this.directory(nodeid))
+    await this.start(nodeids, options)
   }
 
   /** Moves data directories away, and returns their new paths. */

@@ -5,7 +5,7 @@ import { backUp } from '@quorate/storage'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { defineRows, findNewest, Hosts } from './hosts.test-support.ts'
+import { defineRows, findNewest, Hosts, recoverDirectory } from './hosts.test-support.ts'
 
 const upperCase = { machine: defineRows((input) => input.toUpperCase()) }
 
@@ -25,8 +25,7 @@ test('if a replay cannot reproduce the state, a backup of a running node saves i
   // The reducer depends on something that has changed on all hosts, such as a file.
   await expectMachineChanged(hosts.start([1], upperCase))
 
-  hosts.moveAway([1])
-  await hosts.start([1], upperCase)
+  await hosts.reset([1], upperCase)
   await waitUntil(() => hosts.replica(1).status.ended !== null, 'node 1 diverges until it stops')
 
   const file = hosts.unusedPath()
@@ -39,7 +38,7 @@ test('if a replay cannot reproduce the state, a backup of a running node saves i
   await hosts.assertRows(['a'])
 })
 
-test('the only node that ran a poisonous command starts empty and joins the repaired majority', async () => {
+test('the only node that ran a poisonous command is reset and joins the repaired majority', async () => {
   // The input 'poison' recurses until the stack overflows. Only nodes 2 and 3 have this bug.
   const overflow = (input: string): string => (input === 'poison' ? `${overflow(input)}.` : input)
   const repaired = { machine: defineRows((input) => (input === 'poison' ? 'handled' : input)) }
@@ -54,8 +53,7 @@ test('the only node that ran a poisonous command starts empty and joins the repa
   await expectMachineChanged(hosts.start([1], repaired))
   await hosts.start([2, 3], repaired)
   await hosts.add('b')
-  hosts.moveAway([1])
-  await hosts.start([1], repaired)
+  await hosts.reset([1], repaired)
 
   await hosts.assertRows(['a', 'handled', 'b'])
 })
@@ -74,16 +72,19 @@ test('if no node opens, accepting the history of the newest directory keeps all 
   const newest = await findNewest(nodeids.map((nodeid) => hosts.directory(nodeid)))
   const chosen = nodeids.find((nodeid) => hosts.directory(nodeid) === newest) as number
   const others = nodeids.filter((nodeid) => nodeid !== chosen)
-  hosts.moveAway(others)
 
+  await recoverDirectory(newest)
   const acceptHistory = await expectMachineChanged(hosts.start([chosen], upperCase))
   await hosts.start([chosen], { ...upperCase, acceptHistory })
-  await hosts.start(others, upperCase)
-  await hosts.waitForObstacle(chosen, 'lost-data')
-  hosts.replica(chosen).admin.force({})
+  await hosts.reset(others, upperCase)
 
   // The changed reducer replayed both commands, so the rows are now in upper case.
   await hosts.assertRows(['A', 'B'])
+
+  // The option is needed only once.
+  await hosts.stop()
+  await hosts.start(nodeids, upperCase)
+  await hosts.assertRows(['A', 'B', 'PROBE'])
 })
 
 test.run()

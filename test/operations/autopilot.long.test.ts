@@ -117,11 +117,11 @@ test('a voter that was down during two changes rejoins, and a sixth node stays a
   await waitForRoles('1,2,3,4,5 + 6')
 })
 
-test('a standby that is cut off says so, and does not recommend `force`', async () => {
+test('a standby that is cut off says so, and does not recommend `recover`', async () => {
   await cluster.partition([[1, 2, 3, 4, 5]])
   const { standing } = await untilStatus(cluster.node(6), ({ standing }) => standing.code === 'cut-off')
 
-  not.match(standing.message, /force|has not started/)
+  not.match(standing.message, /recover|has not started/)
 
   await cluster.heal()
   await waitForRoles('1,2,3,4,5 + 6')

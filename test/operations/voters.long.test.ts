@@ -1,5 +1,5 @@
 // `quorate members` on real daemons, under load. The group grows from one host to five, moves to three other
-// hosts, and shrinks to one. Nothing is forced, no service restarts, no request fails, and the history is
+// hosts, and shrinks to one. Nothing is recovered, no service restarts, no request fails, and the history is
 // linearizable.
 
 import { join } from 'node:path'

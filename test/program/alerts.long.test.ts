@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { JobClient } from '@quorate/client'
-import type { ReplicaStatus } from '@quorate/core'
+import { MemoryDisk, type ReplicaStatus, recover } from '@quorate/core'
 import { DevGroup } from '@quorate/server'
 import {
   type Phase,
@@ -258,19 +258,26 @@ test('two voters that lose their state: QuorateDataMissing, QuorateNoQuorum', as
   await expectAlerts([hold(before, 5), hold(during)], ['QuorateDataMissing', 'QuorateNoQuorum'])
 })
 
-test('empty voters that join a forced node: QuorateEntriesMayBeLost', async () => {
-  await using nodes = await openNodes(withoutDisks)
-  const before = await scrapeAll(nodes)
-  const { replica } = nodes.node(1)
-  const { generation } = replica.status
+test('a recovery: QuorateEntriesMayBeLost, and QuorateReplaced until the other nodes are reset', async () => {
+  const disks = new Map([1, 2, 3].map((nodeid) => [nodeid, new MemoryDisk()]))
+  const openDisk = (nodeid: number) => (disks.get(nodeid) as MemoryDisk).open()
+  await using nodes = await openNodes({ optionsOf: (nodeid) => ({ storage: openDisk(nodeid) }) })
+  const before = hold(await scrapeAll(nodes), 5)
 
-  await Promise.all([nodes.crash(2), nodes.crash(3)])
-  await waitUntil(() => replica.status.obstacle !== null, 'node 1 is alone')
-  replica.admin.force({ missing: [2, 3] })
-  await waitUntil(() => replica.status.generation !== generation, 'the forced round')
-  await Promise.all([nodes.restart(2), nodes.restart(3), replica.ready()])
+  await nodes.crash(1)
+  await recover(openDisk(1))
+  await nodes.restart(1)
+  const replaced = await scrapeAll(nodes, 'replaced')
+  await expectAlerts([before, hold(replaced)], ['QuorateEntriesMayBeLost', 'QuorateReplaced'])
 
-  await expectAlerts([hold(before, 5), hold(await scrapeAll(nodes))], ['QuorateEntriesMayBeLost'])
+  for (const nodeid of [2, 3]) {
+    await nodes.crash(nodeid)
+    disks.set(nodeid, new MemoryDisk())
+    await nodes.restart(nodeid)
+    await nodes.node(nodeid).replica.ready()
+  }
+  await nodes.node(1).replica.admin.changeVoters({ add: [2, 3] })
+  await expectAlerts([before, hold(await scrapeAll(nodes))], ['QuorateEntriesMayBeLost'])
 })
 
 testIncident(

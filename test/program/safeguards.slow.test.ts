@@ -1,5 +1,5 @@
-// `force` and the failover of root's commands both query other nodes. Neither may treat a failed request as a
-// sign that it is safe to proceed.
+// `recover` and the failover of root's commands both query other nodes. Neither may treat a failed request as
+// a sign that it is safe to proceed.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,9 +10,10 @@ import { openOperatorSocket, Tls } from '@quorate/server/internal'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, match } from 'uvu/assert'
 import { finish } from '../../services/quorate/src/program.test-support.ts'
 import { service } from '../../services/quorate/src/serve.ts'
+import { checkRecovery } from '../advice/hosts.test-support.ts'
 
 const folder = temporaryFolder('safeguards')
 const socket = join(folder, 'operator')
@@ -44,34 +45,19 @@ async function open(options: DevOptions) {
   }
 }
 
-/** Forces node 1 to continue alone. Returns `EXIT CODE: MESSAGES`. */
-async function force(...extraArgs: string[]): Promise<string> {
-  const { code, problems } = await finish(
-    'force',
-    '--operator',
-    socket,
-    '--missing=2,3',
-    '--voters=1',
-    ...extraArgs,
-  )
-  return `${code}: ${problems.filter((line) => !line.startsWith('Waiting'))}`
-}
-
-test('a certificate that cannot be verified stops `force`, unless the operator overrides this', async () => {
+test('a certificate that cannot be verified stops `recover`', async () => {
   await using nodes = await open({ tls: new Tls(paths) })
 
   await nodes.isolate()
 
-  match(await force(), /^1: .*cannot be verified.*--split/)
-  is(nodes.group.node(1).replica.status.primary, false)
-  match(await force('--split'), /^0/)
+  match(await checkRecovery(socket), /^node-unverified: .*cannot be verified.*--unchecked/)
 })
 
-test('`force` continues only if each node that responds says that it has no majority', async () => {
+test('`recover` continues only if each node that responds says that it has no majority', async () => {
   await using nodes = await open({})
   await nodes.isolate()
 
-  match(await force(), /^1: Nothing is forced/)
+  match(await checkRecovery(socket), /^majority-elsewhere: /)
 
   await Promise.all([2, 3].map((nodeid) => nodes.group.crash(nodeid)))
   const failing =
@@ -84,27 +70,24 @@ test('`force` continues only if each node that responds says that it has no majo
   // Each listener stands in for node 2. Only the last one states that node 2 itself is blocked. The other
   // errors could also come from a slow majority or from a proxy.
   const cases: readonly (readonly [RequestListener, RegExp])[] = [
-    [failing(503, 'no-response'), /^1: /],
-    [failing(503, 'catching-up'), /^1: /],
-    [failing(400, 'tls-needed'), /^1: /],
-    [(_, response) => response.writeHead(502).end('Bad Gateway'), /^1: /],
-    [({ socket }) => socket.destroy(), /^1: /],
-    [failing(503, 'no-quorum'), /^1: /],
-    [failing(503, 'no-quorum', 1), /^1: /],
-    [
-      failing(503, 'no-quorum', 2),
-      /^0: Warning: node 2 still runs.*node 3 could not be asked .*ECONNREFUSED/,
-    ],
+    [failing(503, 'no-response'), /^node-unverified: /],
+    [failing(503, 'catching-up'), /^node-unverified: /],
+    [failing(400, 'tls-needed'), /^node-unverified: /],
+    [(_, response) => response.writeHead(502).end('Bad Gateway'), /^node-unverified: /],
+    [({ socket }) => socket.destroy(), /^node-unverified: /],
+    [failing(503, 'no-quorum'), /^node-unverified: /],
+    [failing(503, 'no-quorum', 1), /^node-unverified: /],
+    [failing(503, 'no-quorum', 2), /^allowed: node 2 still runs.*node 3 could not be asked .*ECONNREFUSED/],
   ]
 
   for (const [listener, expected] of cases) {
     await using server = createServer(listener).listen(Number(new URL(nodes.group.url(2)).port), '127.0.0.1')
     await once(server, 'listening')
-    match(await force(), expected)
+    match(await checkRecovery(socket), expected)
   }
 })
 
-test('`force` warns about a missing node that is still running', async () => {
+test('`recover` warns about a missing node that is still running', async () => {
   await using nodes = await open({
     optionsOf: (nodeid) => (nodeid === 2 ? { limits: { deadlineMs: 100 } } : {}),
   })
@@ -113,15 +96,15 @@ test('`force` warns about a missing node that is still running', async () => {
   await nodes.group.crash(3)
   await waitUntil(() => nodes.group.node(2).replica.status.obstacle !== null)
 
-  match(await force(), /^0: Warning: node 2 still runs/)
+  match(await checkRecovery(socket), /^allowed: node 2 still runs/)
 })
 
-test('`force` warns if it could not contact any other node', async () => {
+test('`recover` warns if it could not contact any other node', async () => {
   await using nodes = await open({ advertise: null })
 
   await nodes.isolate()
 
-  match(await force(), /^0: Warning: node 2 could not be asked .*node 3 could not be asked/)
+  match(await checkRecovery(socket), /^allowed: node 2 could not be asked .*node 3 could not be asked/)
 })
 
 test("root's `lock run` warns if it cannot use any other node", async () => {

@@ -246,7 +246,7 @@ unlessSample(test)('quorate lock run keeps its lock when the node that it talks 
 })
 
 unlessSample(test)(
-  'the last of three nodes names the missing nodes, and continues when its operator forces it',
+  'the last of three nodes names the missing nodes, and continues when its operator recovers it',
   async () => {
     await send(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
     log.length = 0
@@ -255,13 +255,13 @@ unlessSample(test)(
       log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)),
     )
 
-    const order = '{"missing": [1, 2], "voters": [3]}'
-    const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
-    const { stdout } = await cluster
-      .node(3)
-      .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
+    await kill(3, 'SIGTERM')
+    const recover = ['recover', '--storage', join(folder, '3'), '--unchecked', '--yes', '--json']
+    const { stdout } = await cluster.node(3).exec(process.execPath, [...quorate, ...recover])
+    equal(JSON.parse(stdout).voters.nodeids, [3])
 
-    equal(JSON.parse(stdout).result.voters.nodeids, [3])
+    start(3)
+    await waitUntilReady(3)
     is((await getLock(3, 'x')).holders.length, 1)
   },
 )

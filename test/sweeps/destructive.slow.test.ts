@@ -201,8 +201,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   'members replace': [{ reason: 'the new node does not exist', args: '3 9', error: /9/ }],
 }
 
-/** These need hosts, or a group without a majority. */
-const testedElsewhere = /^(force|install|uninstall)\b/
+/** These need hosts, or data directories. */
+const testedElsewhere = /^(recover|reset|install|uninstall)\b/
 
 const test = suite('sweep of destructive commands')
 let nodes: Nodes

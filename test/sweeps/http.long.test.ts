@@ -22,9 +22,9 @@ let routes: readonly Route[]
 test.before(async () => {
   stage = await Stage.open()
 
-  // Only the operator socket serves `force` and delegations. The shell sweep covers the numbers of `force`.
+  // Only the operator socket serves delegations and `checkRecovery`, whose numbers the shell sweep covers.
   routes = (await readRoutes(stage.url)).filter(
-    ({ template }) => !/admin\/(force|delegate|endDelegation)/.test(template),
+    ({ template }) => !/admin\/(checkRecovery|delegate|endDelegation)/.test(template),
   )
 })
 

@@ -41,7 +41,6 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
     'POST /commands/jobs/renewAttempt',
     'POST /commands/jobs/endAttempt',
     'POST /commands/admin/reportFenced',
-    'POST /commands/admin/force',
   ],
 }
 

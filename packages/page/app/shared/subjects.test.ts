@@ -40,7 +40,7 @@ test('each problem has a link, unless the page has nothing to link to', () => {
   ]
 
   const nodeProblemCodes =
-    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|silent|slow-.*|tls-failed|wrong-clock)$/
+    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|replaced|silent|slow-.*|tls-failed|wrong-clock)$/
   const unlinked = codes.filter((code) => {
     const kind = /^(job|setting)s?-/.exec(code)?.[1]
     const problem = {

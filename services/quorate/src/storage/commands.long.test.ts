@@ -49,7 +49,8 @@ test("inspect prints a data directory's owner, promises and contents", async () 
 
   for (const line of [
     /^replica +of group 'ledger' on node 1, machine 'ledger'$/m,
-    /^group id +\d+, generation 0\.0$/m,
+    /^group id +(\d+)\norigin +\1$/m,
+    /^recovered +never$/m,
     /^voters +1, 2, 3 by majority$/m,
     /^promised +\d+\.1$/m,
     /^epoch +\d+\.1, of 1:\d+, 2:\d+, 3:\d+$/m,

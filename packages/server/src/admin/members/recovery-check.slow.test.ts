@@ -158,8 +158,10 @@ test('a replaced node advises a reset, and shows its data to no client', async (
   match(`${await nodes.check(2)}`, /^rejected: .*quorate reset/)
   match((await app.inject('/metrics')).body, /^quorate_replaced 1$/m)
 
-  const reads = ['/value?stale=true', '/queries/admin/settings?stale=true', '/queries/admin/log']
-  for (const url of reads) is((await app.inject(url)).statusCode, 503, url)
+  is((await app.inject('/value?stale=true')).statusCode, 503)
+  for (const url of ['/queries/admin/settings?stale=true', '/queries/admin/log']) {
+    is((await app.inject({ method: 'POST', url, body: {} })).statusCode, 503, url)
+  }
   is((await nodes.ask(2, '/queries/admin/log')).status, 200)
 
   // The recovered node is healthy, and has counted its warning.

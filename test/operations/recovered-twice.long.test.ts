@@ -1,19 +1,20 @@
-// Two hosts on real daemons, each of which is forced while the other is off (docs/protocol/recovery.md).
-// The operator does only what `quorate status` prints.
+// Two hosts on real daemons, each of which is recovered while the other is off (docs/protocol/recovery.md).
+// The last tests cover `fenced`, which lets one of the hosts continue without a recovery.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
+import { checkRecovery } from '../advice/hosts.test-support.ts'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { port, program, ServiceProcess } from '../support/service-process.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
-import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+import { hangLimitMs, waitForValue, waitUntil } from '../support/wait-until.ts'
 
-const test = clusterTest('a force on each of two hosts')
+const test = clusterTest('a recovery on each of two hosts')
 
-const folder = temporaryFolder('forced-twice')
+const folder = temporaryFolder('recovered-twice')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 
 let cluster: CorosyncCluster
@@ -57,8 +58,7 @@ async function boot(nodeid: number): Promise<void> {
  */
 async function run(nodeid: number, line: string): Promise<{ code: number | null; output: string }> {
   const args = line.split(' ').slice(1)
-  const socket =
-    args[0] === 'force' ? ['--operator', socketOn(nodeid)] : ['--url', `unix:${socketOn(nodeid)}`]
+  const socket = args.includes('--storage') ? [] : ['--url', `unix:${socketOn(nodeid)}`]
 
   const { code, stdout, stderr } = await cluster
     .node(nodeid)
@@ -103,57 +103,64 @@ async function append(nodeid: number, word: string): Promise<string> {
   return words
 }
 
-/** Both hosts lose power. Host 2 is forced, and dies. Host 1 is forced, and serves. Then host 2 returns. */
-async function forceBothHosts(): Promise<void> {
+/** Stops a service, runs a command on its data directory, and starts the service again. */
+async function changeDirectory(nodeid: number, line: string): Promise<void> {
+  await services.get(nodeid)?.kill('SIGKILL')
+  await runSuccessfully(nodeid, `${line} --yes --storage ${join(folder, `${nodeid}`)}`)
+  startService(nodeid)
+}
+
+/** Both hosts lose power. Host 2 is recovered, and dies. Host 1 is recovered, and serves. Then host 2 returns. */
+async function recoverBothHosts(): Promise<void> {
   await losePower(1)
 
   for (const nodeid of [2, 1]) {
     await losePower(2)
     await boot(nodeid)
     await waitForStanding(nodeid, 'no-quorum', false)
-    await runSuccessfully(nodeid, `quorate force --missing ${3 - nodeid}`)
+
+    // This is what `pcs quorum unblock` does.
+    await cluster.node(nodeid).exec('corosync-cmapctl', ['-s', 'quorum.cancel_wait_for_all', 'u8', '1'])
+    await waitForValue(() => checkRecovery(socketOn(nodeid)), /^allowed/)
+    await changeDirectory(nodeid, 'quorate recover --unchecked')
     await append(nodeid, `only-${nodeid}`)
   }
 
-  // Both hosts report the conflict, but only host 1 keeps its quorum.
   await boot(2)
-  await waitForStanding(2, 'siblings', false)
-  await waitForStanding(1, 'siblings', true)
+  await waitForStanding(2, 'replaced', false)
 }
 
-async function followAdvice(kept: number): Promise<void> {
-  const { output } = await run(1, 'quorate status')
-  const command = new RegExp(`To keep the data of node ${kept}, run \`(.+?)\` there`).exec(output)?.[1]
-  ok(command, output)
-
-  await runSuccessfully(kept, command)
-  for (const nodeid of [1, 2]) await waitForStanding(nodeid, 'ok', true)
+async function reset(nodeid: number): Promise<void> {
+  await changeDirectory(nodeid, 'quorate reset')
+  for (const host of [1, 2]) await waitForStanding(host, 'ok', true)
 }
 
 test('the live host keeps its data and serves when the abandoned host returns', async () => {
   await startCluster(longTokenMs)
   await append(1, 'both')
 
-  await forceBothHosts()
+  await recoverBothHosts()
 
   is(await append(1, 'met'), 'both only-1 met')
   equal([await services.get(1)?.isReady(), await services.get(2)?.isReady()], [true, false])
 })
 
-test('a force that chooses no log, or is not confirmed, changes nothing', async () => {
-  match((await run(2, 'quorate force --missing 1')).output, /Nothing is forced: .* force --log-of 1 --yes/)
-  match((await run(2, 'quorate force --log-of 2')).output, /Nothing is forced: .* only on node 1.* --yes/)
-  await waitForStanding(2, 'siblings', false)
-})
+test('the status advises a reset, which gives the live data to both hosts', async () => {
+  await waitForValue(
+    async () => (await run(1, 'quorate status')).output,
+    /Run "quorate reset" on the host of node 2/,
+  )
 
-test('the advised command keeps the live data on both hosts', async () => {
-  await followAdvice(1)
+  await reset(2)
   is(await append(2, 'chosen'), 'both only-1 met chosen')
 })
 
-test('the operator can also choose the waiting host', async () => {
-  await forceBothHosts()
-  await followAdvice(2)
+test('the operator can also choose the replaced host', async () => {
+  await recoverBothHosts()
+
+  await changeDirectory(2, 'quorate recover --unchecked')
+  await waitForStanding(1, 'replaced', false)
+  await reset(1)
 
   is(await append(1, 'again'), 'both only-1 met chosen only-2 again')
   equal(crashes, [])
