@@ -2,18 +2,30 @@
 // symbolic link, and so redirect root's writes to any file. The replica's user could also not read the files
 // that root creates.
 
-import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import {
+  type BigIntStats,
+  constants,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  realpathSync,
+  statSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { QuorateError } from '@quorate/core'
 
 const rootUid = 0
+const rootGid = 0
+
+/** In a folder with this mode, such as /tmp, other users can add entries, but not replace root's. */
+const stickyBit = 0o1000
 
 /**
- * If this process runs as root, checks that `path` and all folders above it belong to root, as far as they
- * exist.
+ * If this process runs as root, checks that no other user can replace `path` or a folder above it, as far as
+ * they exist.
  *
  * @param hint what to do instead, without a final period
- * @throws {QuorateError} `BadOption` if another user owns one of them
+ * @throws {QuorateError} `BadOption` if another user owns one of them, or can write to it
  */
 export function checkPathForRoot(path: string, hint: string): void {
   if (process.geteuid?.() !== rootUid) return
@@ -23,8 +35,10 @@ export function checkPathForRoot(path: string, hint: string): void {
 
     // If the folder is a link, the link and the whole path to its target must belong to root.
     const link = lstatSync(folder)
+    const target = statSync(folder, { bigint: true })
     checkOwner(folder, link.uid, hint)
-    checkOwner(folder, statSync(folder).uid, hint)
+    checkOwner(folder, Number(target.uid), hint)
+    if ((Number(target.mode) & stickyBit) === 0) checkWriters(folder, target, hint)
     if (link.isSymbolicLink()) checkPathForRoot(realpathSync(folder), hint)
   }
 }
@@ -40,6 +54,8 @@ export function checkDirectoryForRoot(path: string, hint: string): void {
 
 /** Checks each folder before it enters it, and follows no link. */
 function checkContents(folder: string, hint: string): void {
+  checkWriters(folder, statSync(folder, { bigint: true }), hint)
+
   for (const name of readdirSync(folder)) {
     const path = join(folder, name)
 
@@ -48,6 +64,16 @@ function checkContents(folder: string, hint: string): void {
     checkOwner(path, Number(stats.uid), hint)
     if (stats.isDirectory()) checkContents(path, hint)
   }
+}
+
+function checkWriters(path: string, { mode, gid }: BigIntStats, hint: string): void {
+  const otherWriters = Number(gid) === rootGid ? constants.S_IWOTH : constants.S_IWOTH | constants.S_IWGRP
+  if ((Number(mode) & otherWriters) === 0) return
+
+  throw new QuorateError(
+    'BadOption',
+    `${path} is writable by another user, who could lead root to other files. ${hint}`,
+  )
 }
 
 function checkOwner(path: string, uid: number, hint: string): void {
