@@ -1301,7 +1301,7 @@ export interface QuotaUse {
 export interface RecoveryPlan {
   /** The last entry of this node's log, from which the group would continue. */
   readonly index: number
-  /** The other nodes that run, and would need a reset if they have data. */
+  /** The other nodes that run with data, and would need a reset. */
   readonly running: readonly number[]
   /** The nodes that could still continue the old group. */
   readonly warnings: readonly string[]

@@ -114,7 +114,7 @@ test('the last node may recover, and learns which nodes could not be asked', asy
   match(plan.warnings.join(), /node 2 could not be asked.*node 3 could not be asked/)
 })
 
-test('with two empty disks, only the node with data may recover', async () => {
+test('with two empty disks, only the node with data may recover, and no node needs a reset', async () => {
   await using nodes = await open()
 
   await Promise.all([2, 3].map(nodes.empty))
@@ -122,7 +122,7 @@ test('with two empty disks, only the node with data may recover', async () => {
   await nodes.untilBlocked()
 
   match(`${await nodes.check(2)}`, /^rejected: .*does not have the group's data/)
-  equal(((await nodes.check(1)) as RecoveryPlan).running, [2, 3])
+  equal(((await nodes.check(1)) as RecoveryPlan).running, [])
 })
 
 test('of two survivors, only the one that has applied more may recover', async () => {

@@ -33,7 +33,7 @@ export const checkRecoveryQuery = define.query({
       running: z
         .array(z.int())
         .readonly()
-        .describe('The other nodes that run, and would need a reset if they have data'),
+        .describe('The other nodes that run with data, and would need a reset'),
       warnings: z.array(z.string()).readonly().describe('The nodes that could still continue the old group'),
     })
     .meta({ title: 'RecoveryPlan', description: 'What a recovery from one node would do' }),
@@ -50,7 +50,10 @@ export const checkRecoveryQuery = define.query({
     const { status } = node.replica
     checkRecovery(status, node.status.nodes, voters)
 
-    return { index: status.stored?.last ?? 0, running: listOtherMembers(status), warnings }
+    const running = listOtherMembers(status).filter((nodeid) =>
+      node.status.nodes.some((report) => report.node === nodeid && report.applied > 0),
+    )
+    return { index: status.stored?.last ?? 0, running, warnings }
   },
 })
 
