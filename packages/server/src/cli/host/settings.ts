@@ -14,8 +14,13 @@ export function locateSettings(name: string): string {
 
 /** Returns a service's variables, or an empty object if the file is missing or this user cannot read it. */
 export function readSettings(name: string): Readonly<Record<string, string>> {
+  return readEnvironmentFile(locateSettings(name))
+}
+
+/** Like `readSettings`, for a file at any path. */
+export function readEnvironmentFile(path: string): Readonly<Record<string, string>> {
   try {
-    return parseSettings(readFileSync(locateSettings(name), 'utf8'))
+    return parseSettings(readFileSync(path, 'utf8'))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'EACCES' || code === 'EISDIR') return {}

@@ -11,7 +11,7 @@ const toolTimeoutMs = 5_000
 const recentErrorWindowMs = 120_000
 
 const unitProperties =
-  'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Environment,ExecStart'
+  'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Environment,ExecStart,BindPaths,RootDirectory,RootImage'
 
 interface ServiceProblem {
   readonly message: string
@@ -31,6 +31,12 @@ export function readUnit(name: string): Readonly<Record<string, string>> | null 
   // Split each line at its first `=` only, because the value may contain more.
   const properties = Object.fromEntries(output.split('\n').map((line) => line.split(/=(.*)/)))
   return ['loaded', 'masked'].includes(properties.LoadState) ? properties : null
+}
+
+/** Returns the paths of a unit's `EnvironmentFile=` settings. A later file overrides an earlier one. */
+export function listEnvironmentFiles(name: string): string[] {
+  const output = runTool('systemctl', 'show', '--property=EnvironmentFiles', `${name}.service`)
+  return output.match(/(?<=^EnvironmentFiles=).*(?= \(ignore_errors=)/gm) ?? []
 }
 
 export function hasServiceUnit(name: string): boolean {

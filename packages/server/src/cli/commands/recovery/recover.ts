@@ -49,7 +49,7 @@ export async function recoverService(options: RecoverOptions, shell: Shell): Pro
 
   const voterArgs = voters === undefined ? [] : [`--voters=${voters.join(',')}`]
   const output = await changeDirectory(unit, ['recover', '--unchecked', ...voterArgs], shell)
-  const index = Number(output['index'])
+  const index = typeof output['index'] === 'number' ? output['index'] : Number.NaN
 
   const change = `The group was recovered from this node's data, which ends at entry ${index}`
   const start = await startUnit(change, shell)

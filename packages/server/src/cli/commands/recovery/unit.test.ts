@@ -15,6 +15,9 @@ test('the settings file overrides the unit, as it does for systemd', () => {
 test('the directory is never guessed', () => {
   is(findStorage({ Environment: 'OLD_QUORATE_STORAGE=/var/lib/shop' }, {}), null)
   is(findStorage({ Environment }, { QUORATE_STORAGE: '' }), null)
+  is(findStorage({ Environment }, { QUORATE_STORAGE: 'data' }), null)
+  is(findStorage({ Environment, BindPaths: '/srv/shop:/var/lib/shop:rbind' }, {}), null)
+  is(findStorage({ Environment, RootDirectory: '/srv/root' }, {}), null)
   is(findStorage({ Environment, ExecStart: '{ argv[]=/usr/bin/shop --storage /srv/shop }' }, {}), null)
 })
 

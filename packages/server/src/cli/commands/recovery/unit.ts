@@ -4,12 +4,13 @@
 // Root never touches anything in that directory, because the service's user can plant symbolic links there,
 // and could not read root's files.
 
+import { isAbsolute } from 'node:path'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { runAsUser } from '../../host/run-as-user.ts'
 import { type HostService, listServices } from '../../host/services.ts'
-import { readSettings } from '../../host/settings.ts'
-import { findCorosyncProblem, readUnit } from '../../host/unit-state.ts'
+import { readEnvironmentFile, readSettings } from '../../host/settings.ts'
+import { findCorosyncProblem, listEnvironmentFiles, readUnit } from '../../host/unit-state.ts'
 import { requestStart, type StartOutcome, startService, stopService } from '../install/restart.ts'
 import { announceWait, type Shell, warnOnInterrupt } from '../shell.ts'
 
@@ -35,10 +36,12 @@ export function findUnit({ name }: Shell): Unit {
   const manualSteps = 'stop the node, run this command with --storage, and start the node again'
 
   const service = listServices().find((candidate) => candidate.name === name)
+  if (service && process.getuid?.() !== rootUid) fail('Run this command as root')
+
   const properties = service && readUnit(name)
-  if (!service || !properties)
+  if (!service || !properties) {
     fail(`${name} is not installed as a systemd unit on this host. So ${manualSteps}`)
-  if (process.getuid?.() !== rootUid) fail('Run this command as root')
+  }
 
   // This variable makes the other commands talk to a node that is embedded in an application.
   const socket = process.env['QUORATE_OPERATOR']
@@ -48,23 +51,31 @@ export function findUnit({ name }: Shell): Unit {
     )
   }
 
-  const storage = findStorage(properties, readSettings(name))
-  if (storage === null)
-    fail(`The unit ${name} does not take its data directory from QUORATE_STORAGE. So ${manualSteps}`)
+  const settings = Object.assign({}, ...listEnvironmentFiles(name).map(readEnvironmentFile))
+  const storage = findStorage(properties, settings)
+  if (storage === null) {
+    fail(`The unit ${name} does not take its data directory from QUORATE_STORAGE alone. So ${manualSteps}`)
+  }
 
   return { ...service, user: properties['User'] || 'root', storage }
 }
 
-/** Returns a unit's data directory, or `null` if it has none or sets it on its command line. */
+/**
+ * Returns a unit's data directory, or `null` if it has none, sets it on its command line, or may see another
+ * directory at that path than this process does.
+ *
+ * @param settings the variables in the unit's environment files
+ */
 export function findStorage(
-  { Environment = '', ExecStart = '' }: Readonly<Record<string, string>>,
+  { Environment = '', ExecStart = '', BindPaths, RootDirectory, RootImage }: Readonly<Record<string, string>>,
   settings: Readonly<Record<string, string>>,
 ): string | null {
-  if (ExecStart.includes(' --storage')) return null
+  if (ExecStart.includes(' --storage') || BindPaths || RootDirectory || RootImage) return null
 
-  // The settings file overrides the unit, in which the last assignment counts.
+  // The files override the unit, in which the last assignment counts.
   const [, unquoted, quoted] = [...Environment.matchAll(storageAssignment)].at(-1) ?? []
-  return (settings['QUORATE_STORAGE'] ?? unquoted ?? quoted) || null
+  const storage = settings['QUORATE_STORAGE'] ?? unquoted ?? quoted ?? ''
+  return isAbsolute(storage) ? storage : null
 }
 
 /**
