@@ -1,6 +1,5 @@
-// `status`, `doctor`, `force` and the journal name the real cause.
+// `status`, `doctor`, `recover` and the journal name the real cause.
 
-import type { Status } from '@quorate/client'
 import { is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
 import { cluster, freshCluster, healthOf, host, hostSuite, untilReady } from './set-up.ts'
@@ -31,7 +30,7 @@ test('`doctor` and `status` report that the service is stopped, or why it keeps 
   await host(2).run('quorate doctor')
 })
 
-test('an isolated node shows the others as unknown, and `force` stops because they have a majority', async () => {
+test('an isolated node shows the others as unknown, and `recover` stops because they have a majority', async () => {
   await host(1).run('quorate token create watcher --role reader >watcher.token; quorate tls ca >ca.pem')
 
   // Only Corosync is cut off, as by a wrong firewall rule.
@@ -48,16 +47,15 @@ test('an isolated node shows the others as unknown, and `force` stops because th
   const urls = [1, 2, 3].map((id) => `--url https://10.0.0.${id}:8090`).join(' ')
   const { stdout } = await host(1).exec(`quorate status ${urls} --ca ca.pem --token-file watcher.token`)
   match(stdout, /^2 +ready/m)
-  not.match(stdout, 'force')
+  not.match(stdout, 'recover')
 
-  const { nodes }: Status = JSON.parse((await host(1).exec('quorate status --json')).stdout)
-  const force = `quorate force --missing ${nodes.slice(1).map(({ node }) => node)} --voters 1`
-  match((await host(1).exec(force)).stderr, /is part of a majority/)
+  const recover = 'quorate recover --yes'
+  match((await host(1).exec(recover)).stderr, /is part of a majority/)
 
   // After a restart, the node has no reports with its peers' URLs.
   await host(1).run('systemctl kill --signal=KILL quorate')
   await waitUntil(
-    async () => /is part of a majority/.test((await host(1).exec(force)).stderr),
+    async () => /is part of a majority/.test((await host(1).exec(recover)).stderr),
     'the same refusal',
   )
 

@@ -89,17 +89,17 @@ test('a node that restarts without a majority offers TLS again', async () => {
   await untilSecure(1)
 })
 
-test('after two hosts are lost for good, the operator forces the third one to continue', async () => {
+test('after two hosts are lost for good, the operator recovers the group on the third', async () => {
   await waitUntil(async () => (await healthOf(1)) === 'no-quorum', 'host 1 reports that it has no quorum')
-  await runCase('force')
+  await runCase('recover')
   await waitUntil(async () => (await healthOf(1)) === 'ok', 'healthy')
 
   is(await greeting(1), 'hello')
 })
 
-test("only the service's user and root can force the group", async () => {
+test("only the service's user and root can use the operator's socket", async () => {
   const { code } = await host(1).exec(
-    'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/commands/admin/force -d "{}"',
+    'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/healthz',
   )
   // curl exits with 7 if it cannot connect.
   is(code, 7)

@@ -12,10 +12,11 @@ const needsNode2 = /cannot work without node 2, because these voters are not rea
 /** The arguments of each command that must fail on host 2, and its reason. */
 const rejected: Readonly<Record<string, readonly [args: string, reason: RegExp]>> = {
   'cluster remove': ['2', /votes in the group notes/],
-  force: ['--voters 1,3', /Nothing is forced/],
   install: ['', needsNode2],
   'members remove': ['2', /would lose its majority/],
   'members replace': ['2 3', /would lose its majority/],
+  recover: ['--yes', /The group works on this node/],
+  reset: ['', needsNode2],
   rollback: ['', needsNode2],
   uninstall: ['', needsNode2],
 }

@@ -1,15 +1,18 @@
 // Two hosts run under pcs with the `votequorum` policy, and one is left alone. Each test follows the advice
 // from Quorate or from docs/operations/pacemaker.md until both hosts vote again.
 
-import { is, match, not } from 'uvu/assert'
+import { is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
-import { untilOutput } from './notes.ts'
-import { host, hostSuite, hosts, runCase, startPcsPair, untilReady } from './set-up.ts'
+import { checkFails, untilOutput } from './notes.ts'
+import { host, hostSuite, hosts, runCase, runJob, startPcsPair, untilReady } from './set-up.ts'
 
 const test = hostSuite('one of two hosts')
 
 const write = (id: number, value: string): Promise<void> =>
   waitUntil(async () => (await host(id).exec(`quorate kv put last ${value}`)).code === 0, 'a write')
+
+const takeToken = async (id: number): Promise<bigint> =>
+  BigInt(await host(id).run('quorate lock run db -- printenv QUORATE_LOCK_TOKEN'))
 
 const journal = (id: number): Promise<string> => host(id).run('journalctl --sync; journalctl -u quorate')
 
@@ -28,12 +31,6 @@ async function expectHealth(value: string): Promise<void> {
 
 const moveDataAway = 'mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"'
 
-/** Resolves the `archived` problem, as docs/operations/incidents.md describes. */
-async function discardArchive(id: number): Promise<void> {
-  await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
-  await host(id).run(`systemctl stop quorate; ${moveDataAway}; systemctl start quorate`)
-}
-
 /** Host b stops. Host a confirms a value, loses power, and returns alone. Returns its status. */
 async function returnAlone(value: string): Promise<string> {
   await host(1).run('pcs cluster stop b')
@@ -42,13 +39,14 @@ async function returnAlone(value: string): Promise<string> {
   return untilOutput(1, 'quorate status', /Nothing can be committed here: this node has all data/)
 }
 
-/** Runs a command that must fail, and then the one that its error suggests. Returns the error. */
-async function runSuggested(id: number, command: string): Promise<string> {
-  const { code, stderr } = await host(id).exec(command)
-  is(code, 1)
+async function unblockQuorum(): Promise<void> {
+  await waitUntil(
+    async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0,
+    'Pacemaker',
+  )
 
-  await host(id).run(/^ {2}(quorate force .*)$/m.exec(stderr)?.[1] ?? 'false')
-  return stderr
+  // Without a terminal, pcs cannot ask for its confirmation.
+  await host(1).run('pcs quorum unblock --force')
 }
 
 test('two hosts start a group with the votequorum policy', startPcsPair)
@@ -57,7 +55,7 @@ test('the host with all data returns alone, and advises `pcs quorum unblock`, wh
   const status = await returnAlone('unblocked')
 
   match(status, '`pcs quorum unblock`')
-  not.match(status, 'quorate force')
+  not.match(status, 'quorate recover')
   match((await host(1).exec('quorate doctor')).stdout, 'pcs quorum unblock')
 
   await waitUntil(async () => (await journal(1)).includes('pcs quorum unblock'), 'the advice in the log')
@@ -68,13 +66,7 @@ test('the host with all data returns alone, and advises `pcs quorum unblock`, wh
   // The same report from an alert succeeds, because it is not an operator error.
   match(await host(1).run('quorate fenced 2 --at $(date +%s) 2>&1'), 'pcs quorum unblock')
 
-  await waitUntil(
-    async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0,
-    'Pacemaker',
-  )
-
-  // Without a terminal, pcs cannot ask for its confirmation.
-  await host(1).run('pcs quorum unblock --force')
+  await unblockQuorum()
   await untilOutput(1, 'quorate status', /^1 +ready/m)
   is(await host(1).run('quorate kv get last'), 'unblocked')
   match(await host(1).run('quorate fenced 2'), 'already works without node 2')
@@ -113,36 +105,47 @@ test('without pcs, the command in pacemaker.md cancels the wait', async () => {
   await expectHealth('cancelled')
 })
 
-test('a host that cannot know whether its peer continued says so, and `force --missing` keeps both voters', async () => {
+test('a host that cannot know whether its peer continued says so, and `recover` keeps both voters', async () => {
+  const oldToken = await takeToken(1)
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync; systemctl stop quorate')
   await untilOutput(1, 'quorate status', /This node has all data.*`quorate fenced 2`/)
 
   await host(1).losePower()
-  await untilOutput(1, 'quorate status', /cannot know whether node 2 continued.*quorate force/)
-  match(
-    (await host(1).exec('quorate force --missing 2 --voters 1')).stderr,
-    /\n {2}quorate force --missing 2\n/,
-  )
+  await untilOutput(1, 'quorate status', /cannot know whether node 2 continued.*quorate recover/)
+  await checkFails(1, 'quorate recover --yes', /Corosync has no quorum here/)
 
-  await runCase('force-one-of-two')
-  await untilOutput(1, 'quorate kv get last', /^cancelled/)
-  await write(1, 'forced')
+  await unblockQuorum()
+  await runCase('recover-one-of-two')
+  is(await host(1).run('quorate kv get last'), 'cancelled')
+  ok((await takeToken(1)) > oldToken)
+  is((await runJob('true'))[0], 0)
+  await write(1, 'recovered')
 
   await host(2).run('pcs cluster start')
-  await discardArchive(2)
-  await expectHealth('forced')
+  await untilOutput(2, 'quorate status', /The group was recovered on another node/)
+  await runCase('return')
+
+  await expectHealth('recovered')
+  for (const target of hosts) is(await target.run('find /var/lib/quorate ! -user quorate'), '')
 })
 
-test('a healthy group gives up a voter only after a confirmation, and the status says how to undo that', async () => {
-  match(await runSuggested(1, 'quorate force --voters 2'), 'node 1 would lose the vote for good')
+test('pacemaker.md takes a vote away, and the status says how to give it back', async () => {
+  await checkFails(1, 'quorate recover --voters 1 --yes', /First stop the service on node 2/)
 
-  const [, undoCommand = ''] =
-    /"(quorate force .*?)"/.exec(await untilOutput(1, 'quorate status', /node 1 cannot vote/)) ?? []
-  await runSuggested(1, undoCommand)
-  await expectHealth('forced')
+  await host(2).run('systemctl stop quorate')
+  await runCase('change-voters')
+  await host(2).run('quorate reset --yes')
+
+  const status = await untilOutput(1, 'quorate status', /node 2 cannot vote/)
+  const [, recover, reset] = /"(quorate recover .*?)".*"(quorate reset .*?)"/.exec(status) ?? []
+  await host(2).run('systemctl stop quorate')
+  await host(1).run(`${recover} --yes`)
+  await host(2).run(`${reset}`)
+
+  await expectHealth('recovered')
 })
 
-test('a failed disk is replaced without `force` while the other host keeps running', async () => {
+test('a failed disk is replaced without `recover` while the other host keeps running', async () => {
   await write(1, 'replaced')
   await host(2).run(`systemctl kill --signal=KILL quorate; systemctl stop quorate; ${moveDataAway}`)
   await host(2).run('systemctl start quorate')
@@ -157,7 +160,7 @@ test('if the host that stopped last loses its disk, both hosts wait and suggest 
 
   for (const id of [1, 2]) await host(id).run('systemctl start --no-block quorate')
   for (const id of [1, 2]) {
-    await untilOutput(id, 'quorate status', /node 2 started without the group's data.*`quorate force --yes`/)
+    await untilOutput(id, 'quorate status', /node 2 started without the group's data.*`quorate recover`/)
   }
 
   await runCase('accept-lost-disk')

@@ -86,7 +86,7 @@ test('a third host with another policy is told to change its own, and the others
     not.match(text, /empty|away/)
   }
 
-  match((await host(3).exec('quorate force --missing 1,2 --voters 3')).stderr, /is part of a majority/)
+  match((await host(3).exec('quorate recover --yes')).stderr, /does not have the group's data/)
 
   await host(2).run('quorate kv put app/greeting last')
 })

@@ -14,15 +14,14 @@ const createCertificate = 'openssl req -x509 -nodes -newkey ec -pkeyopt ec_param
 const lockRun = (): Promise<string> => host(1).run('quorate lock run db -- true 2>&1')
 const doctor = async (): Promise<string> => (await host(1).exec('quorate doctor')).stdout
 
-/** Cuts off host 1's Corosync, and returns the error of `force` there. */
-async function forceAlone(): Promise<string> {
-  const { voters } = JSON.parse((await host(1).exec('quorate status --json')).stdout)
+/** Cuts off host 1's Corosync, and returns the error of `recover` there. */
+async function recoverAlone(): Promise<string> {
   const blackholeRule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
 
   await blackholeRule('add')
   await waitUntil(async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum ok', 'a partition')
-  const { code, stderr } = await host(1).exec(`quorate force --missing ${voters.nodeids.slice(1)} --voters 1`)
+  const { code, stderr } = await host(1).exec('quorate recover --yes')
   await blackholeRule('del')
 
   is(code, 1)
@@ -31,7 +30,7 @@ async function forceAlone(): Promise<string> {
   return stderr
 }
 
-test('if the hosts do not trust the CA, `force` stops, and `lock run`, `doctor` and `cluster refresh` say so', async () => {
+test('if the hosts do not trust the CA, `recover` stops, and `lock run`, `doctor` and `cluster refresh` say so', async () => {
   const ca = await host(1).run(`${createCertificate} -subj /CN=company -keyout -`)
 
   for (const [index, target] of hosts.entries()) {
@@ -45,7 +44,7 @@ test('if the hosts do not trust the CA, `force` stops, and `lock run`, `doctor` 
 
   await untilReady()
 
-  match(await forceAlone(), /cannot be verified.*certificate/)
+  match(await recoverAlone(), /cannot be verified.*certificate/)
   match(await lockRun(), /cannot fail over.*certificate/)
   match(await doctor(), /^warning +peers .*certificate/m)
   match((await host(1).exec('quorate cluster refresh')).stderr, /certificate/)
@@ -56,7 +55,7 @@ test('once a host trusts the CA, these commands work without a restart', async (
     'openssl x509 -in company.pem -out /usr/local/share/ca-certificates/company.crt; update-ca-certificates',
   )
 
-  match(await forceAlone(), /is part of a majority/)
+  match(await recoverAlone(), /is part of a majority/)
   not.match(await lockRun(), /fail over/)
   match(await doctor(), /^ok +peers /m)
   match(await host(1).run('quorate cluster refresh'), /: 3$/m)

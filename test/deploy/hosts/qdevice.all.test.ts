@@ -65,23 +65,30 @@ async function loseSecond(): Promise<string> {
 }
 
 /**
- * Host a continues alone, and loses power. Host b returns, and is forced. Returns the output of
- * `quorate force`.
+ * Host a continues alone, and loses power. Host b returns, and is recovered. Returns the output of
+ * `quorate recover`.
  */
-async function forceSecond(): Promise<string> {
+async function recoverSecond(): Promise<string> {
   await host(1).run(await loseSecond())
   await write(1, 'abandoned')
   await host(1).cutPower()
 
   await host(2).restorePower()
-  for (const name of services) await untilOutput(2, `${name} status`, /cannot know.*force/)
+  for (const name of services) await untilOutput(2, `${name} status`, /cannot know.*recover/)
   await waitForQdeviceVote(2)
 
-  const printed = await host(2).run('quorate force --missing 1 2>&1')
-  not.match(await host(2).run('notes force --missing 1 2>&1'), 'its own group')
+  const printed = await host(2).run('quorate recover --yes 2>&1')
+  not.match(await host(2).run('notes recover --yes 2>&1'), 'its own group')
 
-  await write(2, 'forced')
+  await write(2, 'recovered')
   return printed
+}
+
+async function resetFirst(): Promise<void> {
+  for (const name of services) {
+    await untilOutput(1, `${name} status`, /The group was recovered on another node/)
+    await host(1).run(`${name} reset`)
+  }
 }
 
 /** Host a boots, and reaches only the qdevice. */
@@ -154,10 +161,10 @@ test('`status` and `doctor` say that nobody reports a fencing, unless the group 
 test('without wait_for_all, the advice lets a host continue without the qdevice, and can be undone', () =>
   surviveAlone('alone'))
 
-test('`force` names the other service, and its advice keeps the other host from continuing', async () => {
-  const printed = await forceSecond()
+test('`recover` names the other service, and its advice keeps the other host from continuing', async () => {
+  const printed = await recoverSecond()
 
-  match(printed, /keep the host of node 1 off until.*"After force"/)
+  match(printed, 'Keep the lost hosts off until they can reach this one')
   match(printed, 'See "notes status"')
 
   await cluster.partition([[1], [2, 3]])
@@ -173,21 +180,27 @@ test('`force` names the other service, and its advice keeps the other host from 
   await cluster.heal()
   await runCase('let-return')
   await host(1).losePower()
-  await expectHealth('forced')
+  await resetFirst()
+  await expectHealth('recovered')
 })
 
-test('in a cluster that has wait_for_all, a host that boots after `force` waits', async () => {
+test('in a cluster that has wait_for_all, a host that boots after `recover` waits', async () => {
   await addQuorumLines(['wait_for_all: 1', 'expected_votes: 3'])
-  await forceSecond()
+  await recoverSecond()
   await bootFirstIsolated()
   match((await host(1).exec('corosync-quorumtool -s')).stdout, /^Quorate: +No/m)
 
   for (const name of services) {
-    await untilOutput(1, `${name} status`, /^Nothing can be committed.*never if the group was forced there/)
+    await untilOutput(
+      1,
+      `${name} status`,
+      /^Nothing can be committed.*never if the group was recovered there/,
+    )
   }
 
   await write(2, 'only')
   await cluster.heal()
+  await resetFirst()
   await expectHealth('only')
 })
 
