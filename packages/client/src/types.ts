@@ -1303,7 +1303,7 @@ export interface RecoveryPlan {
   readonly index: number
   /** The other nodes that run with data, and would need a reset. */
   readonly running: readonly number[]
-  /** The nodes that could still continue the old group. */
+  /** The nodes that may have more data, or could continue the old group. */
   readonly warnings: readonly string[]
 }
 

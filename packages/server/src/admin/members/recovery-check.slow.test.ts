@@ -2,17 +2,18 @@
 // test/program/safeguards.slow.test.ts covers the probes of other hosts.
 
 import { join } from 'node:path'
-import type { RecoveryPlan } from '@quorate/client'
+import type { NodeReport, RecoveryPlan } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { errorOf } from '@quorate/client/internal'
 import { MemoryDisk, recover } from '@quorate/core'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { equal, is, match, not, ok } from 'uvu/assert'
+import { equal, is, match, not, ok, throws } from 'uvu/assert'
 import { openOperatorSocket } from '../../adapters/http/operator-socket.ts'
 import { isReplacedByWorkingGroup } from '../../cli/commands/recovery/reset.ts'
 import { openCounters } from '../../counter.test-support.ts'
+import { checkRecovery } from './recovery-check.ts'
 
 const folder = temporaryFolder('recovery-check')
 
@@ -122,7 +123,7 @@ test('with two empty disks, only the node with data may recover, and no node nee
   await nodes.untilBlocked()
 
   match(`${await nodes.check(2)}`, /^rejected: .*does not have the group's data/)
-  equal(((await nodes.check(1)) as RecoveryPlan).running, [])
+  equal(await nodes.check(1), { index: nodes.statusOf(1).stored?.last, running: [], warnings: [] })
 })
 
 test('of two survivors, only the one that has applied more may recover', async () => {
@@ -141,6 +142,63 @@ test('of two survivors, only the one that has applied more may recover', async (
   equal(((await nodes.check(2)) as RecoveryPlan).running, [1])
 })
 
+/** Returns a check on node 1, which is blocked beside node 2. The caller can forge node 2's report. */
+async function blockBesideNode2(nodes: Awaited<ReturnType<typeof open>>) {
+  await Promise.all([2, 3].map(nodes.empty))
+  await Promise.all([2, 3].map((nodeid) => nodes.group.restart(nodeid)))
+  await nodes.untilBlocked()
+
+  const status = nodes.statusOf(1)
+  const reports = nodes.group.node(1).service.status.nodes
+  const checkWith = (changes: Partial<NodeReport>): RecoveryPlan => {
+    const forged = reports.map((report) => (report.node === 2 ? { ...report, ...changes } : report))
+    return checkRecovery(status, forged, undefined)
+  }
+
+  return { applied: status.applied, last: status.stored?.last as number, checkWith }
+}
+
+test('the plan names a present node that has stored more, although it has not applied more', async () => {
+  await using nodes = await open()
+  const { applied, last, checkWith } = await blockBesideNode2(nodes)
+
+  equal(checkWith({ applied, stored: last }).warnings, [])
+  match(checkWith({ applied, stored: last + 1 }).warnings.join(), `node 2 has entries up to ${last + 1}`)
+})
+
+test('a node without a data directory is named, but not proposed for the recovery', async () => {
+  await using nodes = await open()
+  const { last, checkWith } = await blockBesideNode2(nodes)
+
+  const { warnings } = checkWith({ applied: last + 1, stored: null })
+  match(warnings.join(), `node 2 has entries up to ${last + 1}`)
+
+  const status = { ...nodes.statusOf(1), stored: null }
+  throws(() => checkRecovery(status, [], undefined), /Recover a node that has one/)
+})
+
+test('a recovery is rejected while a present node catches up, because a round has succeeded', async () => {
+  await using nodes = await open()
+  const { checkWith } = await blockBesideNode2(nodes)
+
+  throws(() => checkWith({ state: 'catching-up' }), /Node 2 is catching up/)
+})
+
+test('a node that has missed a recovery is warned by a replaced node', async () => {
+  await using nodes = await open()
+  const { group } = nodes
+
+  await group.crash(3)
+  await nodes.recover(1)
+  await waitUntil(() => nodes.statusOf(2).obstacle?.reason === 'replaced')
+  await group.crash(1)
+  await group.restart(3)
+  await nodes.untilBlocked()
+
+  const { warnings } = (await nodes.check(3)) as RecoveryPlan
+  match(warnings.join(), 'node 2 knows of an earlier recovery')
+})
+
 test('a replaced node advises a reset, and shows its data to no client', async () => {
   await using nodes = await open()
   const { group } = nodes
@@ -148,7 +206,13 @@ test('a replaced node advises a reset, and shows its data to no client', async (
 
   await nodes.recover(1)
   const { app, service } = group.node(2)
-  await waitUntil(() => isReplacedByWorkingGroup(service.status), 'node 2 sees the recovered node')
+
+  // For a moment, node 2 still has the last report of node 1's previous process.
+  const restartedMs = group.node(1).service.status.nodes[0]?.startedMs
+  await waitUntil(
+    () => service.status.nodes[0]?.startedMs === restartedMs && isReplacedByWorkingGroup(service.status),
+    'node 2 sees the recovered node',
+  )
 
   const { standing } = service.status
   equal(
@@ -173,6 +237,7 @@ test('a replaced node advises a reset, and shows its data to no client', async (
   // Without a working group in sight, a reset needs a confirmation again.
   await group.crash(1)
   await waitUntil(() => !isReplacedByWorkingGroup(service.status), 'node 2 sees no ready node')
+  match(`${await nodes.check(2)}`, /^rejected: .*If it is lost for good.*--unchecked/)
 })
 
 test.run()

@@ -34,7 +34,10 @@ export const checkRecoveryQuery = define.query({
         .array(z.int())
         .readonly()
         .describe('The other nodes that run with data, and would need a reset'),
-      warnings: z.array(z.string()).readonly().describe('The nodes that could still continue the old group'),
+      warnings: z
+        .array(z.string())
+        .readonly()
+        .describe('The nodes that may have more data, or could continue the old group'),
     })
     .meta({ title: 'RecoveryPlan', description: 'What a recovery from one node would do' }),
   async run({ voters }, { address, node, context }): Promise<RecoveryPlan> {
@@ -44,30 +47,39 @@ export const checkRecoveryQuery = define.query({
     }
 
     checkRecovery(node.replica.status, node.status.nodes, voters)
-    const warnings = await checkOtherNodes(node, context.endpoint)
+    const probeWarnings = await checkOtherNodes(node, context.endpoint)
 
     // The probes take seconds, in which the missing nodes may have returned.
-    const { status } = node.replica
-    checkRecovery(status, node.status.nodes, voters)
-
-    const running = listOtherMembers(status).filter((nodeid) =>
-      node.status.nodes.some((report) => report.node === nodeid && report.applied > 0),
-    )
-    return { index: status.stored?.last ?? 0, running, warnings }
+    const plan = checkRecovery(node.replica.status, node.status.nodes, voters)
+    return { ...plan, warnings: [...plan.warnings, ...probeWarnings] }
   },
 })
 
 /**
- * Runs the checks that need only this node's own knowledge.
+ * Runs the checks that need only this node's own knowledge, and returns the plan as far as it is known.
  *
  * @param voters the operator's choice of voters, if any
  * @throws {RequestError} `rejected` with the reason, or `bad-request` if `voters` is not allowed
  */
-export function checkRecovery(status: ReplicaStatus, reports: readonly NodeReport[], voters: Voters): void {
+export function checkRecovery(
+  status: ReplicaStatus,
+  reports: readonly NodeReport[],
+  voters: Voters,
+): RecoveryPlan {
   checkVoters(status, voters)
 
-  const reason = findOwnObjection(status, voters) ?? findBetterNode(status, reports)
+  const reason = findOwnObjection(status, reports, voters) ?? findObjectionInView(status, reports)
   if (reason !== null) throw new RequestError(409, 'rejected', `Nothing was recovered. ${reason}`)
+
+  const index = status.stored?.last ?? 0
+  const peers = listPeers(status)
+  const withData = reports.filter((report) => peers.includes(report.node) && lastEntryOf(report) > 0)
+
+  return {
+    index,
+    running: withData.map(({ node }) => node),
+    warnings: withData.flatMap((report) => describePossibleLoss(report, index) ?? []),
+  }
 }
 
 function checkVoters({ voters: { policy, nodeids }, self }: ReplicaStatus, voters: Voters): void {
@@ -83,13 +95,22 @@ function checkVoters({ voters: { policy, nodeids }, self }: ReplicaStatus, voter
 }
 
 /** Returns why this node's own status speaks against a recovery, or `null` if it does not. */
-function findOwnObjection(status: ReplicaStatus, voters: Voters): string | null {
+function findOwnObjection(
+  status: ReplicaStatus,
+  reports: readonly NodeReport[],
+  voters: Voters,
+): string | null {
   const { primary, obstacle, stored, applied, quorate } = status
 
   if (stored === null) {
-    return 'This node has no data directory, so it loses its data when it stops. Restart all nodes, which starts an empty group'
+    return 'This node has no data directory, so it loses its data when it stops. Recover a node that has one. If none has, restart all nodes, which starts an empty group'
   }
   if (primary) return findObjectionWhileWorking(status, voters)
+
+  // The usual advice, a reset, would leave a replaced node with nothing if the recovered node is gone.
+  if (obstacle?.reason === 'replaced' && !reports.some(({ state }) => state === 'ready')) {
+    return 'The group was already recovered on another node, which this node does not see working. Start that node, or restore the network. If it is lost for good, add --unchecked, which gives up all changes since that recovery'
+  }
 
   // Without an obstacle, the node is catching up, or its round may still succeed.
   if (obstacle === null || obstacle.reason === 'replaced') return describeOutage(status)
@@ -112,25 +133,53 @@ function findObjectionWhileWorking(status: ReplicaStatus, voters: Voters): strin
   return `The group works, and would lose what it confirms while this node restarts. First stop the service on ${nameNodes(others)}`
 }
 
-/** Names a node in the view whose data is newer, or returns `null` if there is none. */
-function findBetterNode(status: ReplicaStatus, reports: readonly NodeReport[]): string | null {
-  // The indexes of another group's log say nothing about this one.
-  const strangers = status.conflict?.nodeids ?? []
-  const members = listOtherMembers(status).filter((nodeid) => !strangers.includes(nodeid))
-  const inView = reports.filter(({ node }) => members.includes(node))
+/** Returns why another node in the view speaks against a recovery here, or `null` if none does. */
+function findObjectionInView(status: ReplicaStatus, reports: readonly NodeReport[]): string | null {
+  const peers = listPeers(status)
+  const reporting = reports.filter(({ node, state }) => peers.includes(node) && state !== 'silent')
 
-  const silent = members.filter(
-    (nodeid) => !inView.some(({ node, state }) => node === nodeid && state !== 'silent'),
-  )
+  const silent = peers.filter((nodeid) => !reporting.some(({ node }) => node === nodeid))
   if (silent.length > 0) {
     return `The service runs on ${nameNodes(silent)}, but does not report how much data it has. Try again in a moment, or stop it there`
   }
 
-  const isReplaced = ({ problems }: NodeReport): boolean => problems.some(({ code }) => code === 'replaced')
-  const [best] = inView.filter((report) => !isReplaced(report)).sort((a, b) => b.applied - a.applied)
+  // Only the participants of a successful round catch up, so that round must have left this node out.
+  const joiner = reporting.find(({ state }) => state === 'catching-up')
+  if (joiner !== undefined) {
+    return `Node ${joiner.node} is catching up, so the group is about to work without this node. See "${cliName()} status" there`
+  }
+
+  const recoverable = reporting.filter((report) => report.stored !== null && !isReplaced(report))
+  const [best] = recoverable.sort((a, b) => b.applied - a.applied)
   if (best === undefined || best.applied <= status.applied) return null
 
   return `Node ${best.node} has more data: it has applied entry ${best.applied}, and this node only entry ${status.applied}. Run "${cliName()} recover" there`
+}
+
+/**
+ * Describes what a node's report suggests but cannot prove: a longer log may end in entries that the group
+ * has abandoned, and a node may have been replaced by this very group.
+ *
+ * @param index the last entry of this node's log
+ */
+function describePossibleLoss(report: NodeReport, index: number): string | null {
+  if (isReplaced(report)) {
+    return `node ${report.node} knows of an earlier recovery. If this node has missed that recovery, it lacks everything that was confirmed since`
+  }
+
+  const last = lastEntryOf(report)
+  if (last <= index) return null
+  return `node ${report.node} has entries up to ${last}, and this node only up to ${index}. They may have been confirmed, and would be lost`
+}
+
+const isReplaced = ({ problems }: NodeReport): boolean => problems.some(({ code }) => code === 'replaced')
+
+const lastEntryOf = ({ stored, applied }: NodeReport): number => Math.max(stored ?? 0, applied)
+
+/** Returns the other nodes in the view, except strangers, whose indexes say nothing about this log. */
+function listPeers(status: ReplicaStatus): number[] {
+  const strangers = status.conflict?.nodeids ?? []
+  return listOtherMembers(status).filter((nodeid) => !strangers.includes(nodeid))
 }
 
 function listOtherMembers({ members, self }: ReplicaStatus): number[] {
