@@ -7,7 +7,7 @@ import { resetStorage } from '@quorate/storage/internal'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
-import { is } from 'uvu/assert'
+import { is, match } from 'uvu/assert'
 import { openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
 
@@ -31,7 +31,7 @@ async function open(nodeid: number, firstStep = 1) {
 
   const isArchived = (): boolean =>
     node.service.status.problems.some((problem) => problem.code === 'archived' && problem.node === 3)
-  return { replica: node.replica, isArchived, [Symbol.asyncDispose]: node.close }
+  return { replica: node.replica, service: node.service, isArchived, [Symbol.asyncDispose]: node.close }
 }
 
 test('a node reports its archive until it is reset, and the old data still has the archive', async () => {
@@ -45,6 +45,10 @@ test('a node reports its archive until it is reset, and the old data still has t
     network.reform(voters)
     await waitUntil(() => third.isArchived() && first.isArchived(), 'node 3 has diverged')
     await third.replica.ready()
+
+    // The hint's `--yes` skips the warnings of the command itself.
+    const problem = first.service.status.problems.find(({ code }) => code === 'archived')
+    match(problem?.hint ?? '', 'Never reset the only voter')
   }
   {
     await using third = await open(3)

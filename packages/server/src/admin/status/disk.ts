@@ -31,6 +31,7 @@ export function findArchiveProblems(archiveCount: number): FoundProblem[] {
         "This node has archived its data and fetched the group's, usually because its state differed from that of the majority",
       hint:
         `On one host at a time, while all other voters are ready: run "${cli} reset --yes". ` +
+        'Never reset the only voter, which would start an empty group. ' +
         `Then look at the archived data with "${cli} log DIR --archive ${archiveCount}", where DIR is the path that the reset prints`,
     },
   ]
