@@ -98,7 +98,7 @@ function renewSession(state: Draft, id: string, ctx: LockContext): SessionLease 
   const session = state.sessions.get(id)
   if (session === undefined || isExpired(state, id, ctx)) return null
 
-  // A session from before a forced round or a restore may have lost its latest grants and releases. If it
+  // A session from before a recovery or a restore may have lost its latest grants and releases. If it
   // lived on, its client could keep a lock that the group gives to others, or the group could keep a lock
   // that nobody will release. It still runs to the end of its TTL, so that its holders have time to stop.
   if (session.revision < ctx.firstRevision) return null
