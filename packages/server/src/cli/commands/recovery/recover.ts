@@ -61,7 +61,10 @@ export async function recoverService(options: RecoverOptions, shell: Shell): Pro
     )
   }
 
-  const { nodeids, policy, followsNodeList } = await readVoters(unit)
+  const { nodeids, policy, followsNodeList } = await readVoters(unit).catch((error: Error) => {
+    const message = `${change}, but the node has stopped responding: ${error.message}. Do not recover it again. See "${shell.name} status"`
+    throw new CliError(exitCodes.failure, plain(message))
+  })
   const lines = [
     `${change}, and works again. Voters: ${nodeids.join(', ')}.`,
     describeNextSteps(plan?.running ?? [], shell),

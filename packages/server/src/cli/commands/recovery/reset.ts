@@ -23,7 +23,7 @@ export async function resetDirectory(
 ): Promise<void> {
   const { resetStorageAt } = await import('./directory.ts')
   const oldData = await resetStorageAt(directory, yes)
-  if (!yes) throw unconfirmedError(null)
+  if (!yes) throw unconfirmedError(null, shell)
 
   const message = `${describeMove(oldData)}. The node fetches the group's data when you start it.`
   await shell.out(json ? JSON.stringify({ oldData }) : message)
@@ -35,7 +35,7 @@ export async function resetService({ yes, json }: ResetOptions, shell: Shell): P
 
   if (!yes) {
     const { status } = await unlessAborted(shell.signal, () => askService(unit))
-    if (status === null || !isReplacedByWorkingGroup(status)) throw unconfirmedError(status)
+    if (status === null || !isReplacedByWorkingGroup(status)) throw unconfirmedError(status, shell)
   }
 
   const output = await changeDirectory(unit, ['reset'], shell)
@@ -56,9 +56,13 @@ export async function resetService({ yes, json }: ResetOptions, shell: Shell): P
 }
 
 /** Whether a node's data is known to be given up, and there is a group from which to fetch other data. */
-export function isReplacedByWorkingGroup({ node, nodes }: Pick<Status, 'node' | 'nodes'>): boolean {
+export function isReplacedByWorkingGroup(status: Pick<Status, 'node' | 'nodes'>): boolean {
+  return isReplaced(status) && status.nodes.some(({ state }) => state === 'ready')
+}
+
+function isReplaced({ node, nodes }: Pick<Status, 'node' | 'nodes'>): boolean {
   const ownProblems = nodes.find((report) => report.node === node)?.problems ?? []
-  return ownProblems.some(({ code }) => code === 'replaced') && nodes.some(({ state }) => state === 'ready')
+  return ownProblems.some(({ code }) => code === 'replaced')
 }
 
 function describeMove(oldData: string | null): string {
@@ -66,7 +70,15 @@ function describeMove(oldData: string | null): string {
 }
 
 /** @param status the node's status, or `null` if it is not running */
-function unconfirmedError(status: Status | null): CliError {
+function unconfirmedError(status: Status | null, { name }: Shell): CliError {
+  if (status !== null && isReplaced(status)) {
+    return new CliError(
+      exitCodes.failure,
+      'Nothing was reset. The group was recovered on another node, but this node does not see it working. ' +
+        `If that node is lost for good, keep this node's data with "${name} recover --unchecked". Otherwise, add --yes`,
+    )
+  }
+
   const sentences = ['Nothing was reset']
 
   const dependence = status?.quorum ? findDependence(status, status.node) : null
