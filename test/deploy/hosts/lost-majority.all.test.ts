@@ -136,7 +136,7 @@ test('`reset` repairs a node whose damaged directory keeps it from starting', as
   await untilStatus(3, /keeps failing/)
 
   await checkFails(3, 'quorate reset', /add --yes/)
-  match(await host(3).run('quorate reset --yes'), 'The node is up to date')
+  match(await host(3).run('quorate reset --yes'), 'The old data is in /var/lib/quorate/old-')
 
   await expectHealth('first')
 })
