@@ -84,7 +84,7 @@ function inspectTarget(path: string): 'missing' | 'empty' | 'occupied' {
 }
 
 function isEmpty(path: string): boolean {
-  return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true && readdirSync(path).length === 0
+  return existsSync(path) && lstatSync(path).isDirectory() && readdirSync(path).length === 0
 }
 
 async function fillStorage(
