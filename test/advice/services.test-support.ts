@@ -21,9 +21,6 @@ interface ServicesOptions {
 
   /** The nodes that start the group. Default: all */
   readonly voters?: readonly number[]
-
-  /** Corosync's votes by node id. Default: 1 */
-  readonly votes?: Readonly<Record<number, number>>
 }
 
 export class Services {
@@ -40,8 +37,8 @@ export class Services {
   #lastFencingToken = 0
 
   private constructor(nodeids: readonly number[], options: ServicesOptions) {
-    const { policy = 'majority', voters = nodeids, votes = {} } = options
-    this.network = new MemoryNetwork({ nodes: nodeids, votes, quorum: 'before' })
+    const { policy = 'majority', voters = nodeids } = options
+    this.network = new MemoryNetwork({ nodes: nodeids, quorum: 'before' })
     this.nodeList = voters
     this.#policy = policy
   }

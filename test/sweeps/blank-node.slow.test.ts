@@ -27,6 +27,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     '/watches/admin/timeline',
   ],
   'It denies this sweep, which has no token': ['/backup', '/queries/admin/identities'],
+  "Only the operator's socket serves it": ['/queries/admin/checkRecovery'],
   'It returns the CA that this node uses, which `doctor` needs without a majority': ['/tls/ca'],
   'It needs a managed cluster': ['/queries/cluster/roster', '/queries/cluster/tokens'],
 }
