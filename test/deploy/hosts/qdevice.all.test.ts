@@ -75,7 +75,9 @@ async function recoverSecond(): Promise<string> {
 
   await host(2).restorePower()
   for (const name of services) await untilOutput(2, `${name} status`, /cannot know.*recover/)
-  await waitForQdeviceVote(2)
+  const votes = await waitForQdeviceVote(2)
+  if (votes.includes('WaitForAll')) await host(2).run(`${caseOf('cancel-wait')[0]?.text}`)
+  await untilOutput(2, 'corosync-quorumtool -s', /^Quorate: +Yes/m)
 
   const printed = await host(2).run('quorate recover --yes 2>&1')
   not.match(await host(2).run('notes recover --yes 2>&1'), 'its own group')
