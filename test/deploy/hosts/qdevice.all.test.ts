@@ -200,10 +200,12 @@ test('in a cluster that has wait_for_all, a host that boots after `recover` wait
     )
   }
 
-  await write(2, 'only')
+  // Host b has lost the qdevice, and a recovered group needs Corosync's quorum like any other.
+  await untilOutput(2, 'quorate status', /has all data, but Corosync has no quorum/)
+
   await cluster.heal()
   await resetFirst()
-  await expectHealth('only')
+  await expectHealth('recovered')
 })
 
 test('reporting a fencing to one service points to the other service', async () => {
