@@ -13,9 +13,14 @@ const steps = 1500
 /**
  * Kinds that never occur. Replicas never send a command that would be passed over (R10.5). The obstacle
  * `groups` occurs if a coordinator must choose between two groups (R5.26). In simulated runs, only wrongly
- * configured nodes (strangers) belong to a second group, which coordinators ignore (R5.25, R5.26).
+ * configured nodes (strangers) belong to a second group, which coordinators ignore (R5.25, R5.26). Only
+ * a restore, which these runs lack, allows an epoch without a majority of intact logs (R5.20).
  */
-const unreachable: readonly ReplicaEventKind[] = ['command passed over', 'obstacle: groups']
+const unreachable: readonly ReplicaEventKind[] = [
+  'command passed over',
+  'obstacle: groups',
+  'installed with fewer than a majority of intact logs',
+]
 
 /** Kinds that occur in only one of hundreds or thousands of seeds. */
 const rare: readonly ReplicaEventKind[] = [
@@ -26,7 +31,7 @@ const rare: readonly ReplicaEventKind[] = [
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',
   'build too old for its storage',
-  'installed with fewer than a majority of intact logs',
+  'state archived',
   'installed without fenced voters',
   'divergent tails of a joint epoch',
   'process restarted, because it lists none of the voters',

@@ -194,7 +194,7 @@ export class AckBounds {
 }
 
 /** Returns a string that identifies a ballot in maps and sets. */
-export function ballotKey({ number, nodeid, incarnation }: Ballot): string {
+function ballotKey({ number, nodeid, incarnation }: Ballot): string {
   return `${number}.${nodeid}.${incarnation}`
 }
 
