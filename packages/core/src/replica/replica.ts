@@ -295,11 +295,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `listener` whenever the value that `select` returns has changed. Returns a function that cancels
-   * the subscription.
+   * Calls `listener` with the value that `select` returns, first for the current state and then whenever that
+   * value has changed. Returns a function that cancels the subscription.
    *
-   * Neither function is called while `hasState` is false. If the subscription starts during that time,
-   * `listener` gets the first value as both of its arguments.
+   * The first call comes in a microtask, and has the current value as both of its arguments. Neither function
+   * is called while `hasState` is false.
    *
    * ```ts
    * const stop = replica.subscribe((state) => state.total, (total, before) => console.log(before, '->', total))

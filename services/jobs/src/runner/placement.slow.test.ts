@@ -49,7 +49,9 @@ class Group {
   atNextRun(callback: () => void): void {
     const unsubscribe = this.#replica.subscribe(
       ({ lastRun }) => lastRun,
-      () => {
+      (lastRun, before) => {
+        if (lastRun === before) return
+
         unsubscribe()
         callback()
       },

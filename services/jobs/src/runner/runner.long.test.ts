@@ -202,7 +202,7 @@ test('endless output is reported in small chunks, with pauses between them', asy
   const unsubscribe = context.replica.subscribe(
     () => getRun(context, id).output.end,
     // Omitted characters move the start beyond the last end.
-    (end, before) => sizes.push(end - Math.max(before, getRun(context, id).output.start)),
+    (end, before) => end > before && sizes.push(end - Math.max(before, getRun(context, id).output.start)),
   )
 
   await waitUntil(() => sizes.length > 3)

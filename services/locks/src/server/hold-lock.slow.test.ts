@@ -174,10 +174,7 @@ testOnVirtualTime('a lock survives failed and slow renewals', async (cluster) =>
     const disturbed = {
       submit: { openSession, closeSession, acquire, keepAlive },
       status: replica.status,
-      get state() {
-        return replica.state
-      },
-      subscribe: () => () => {},
+      subscribe: replica.subscribe.bind(replica),
     }
 
     const { signal, release } = await lockHolder(asReplica(disturbed), 15_000)(lock, 'test')

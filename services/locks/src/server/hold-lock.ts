@@ -192,7 +192,5 @@ function followRequest(
       signal.removeEventListener('abort', onCancel)
       reject(lease.signal.reason)
     })
-
-    onChange(selectRequest(replica.state))
   })
 }

@@ -111,7 +111,7 @@ test('each part has its own state, commands, timers, effects and events', async 
   await new Promise<void>((resolve) =>
     counterPart.subscribe(
       ({ value }) => value === 0,
-      () => resolve(),
+      (isReset) => isReset && resolve(),
     ),
   )
 
@@ -157,7 +157,7 @@ test('readers see the initial state of a part that the group does not have yet',
   // process.
   jobsPart.subscribe(
     ({ done }) => done.size,
-    () => unreachable(),
+    (size) => is(size, 0),
   )
   jobsPart.changes(
     ({ done }) => done,

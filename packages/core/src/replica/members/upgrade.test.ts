@@ -315,7 +315,7 @@ test('across a migrate, each version is served only while the group runs it', as
     [2, 1],
     ['a', undefined],
   ])
-  assert.equal(seen, [4, ['old', 4], ['a', 1]])
+  assert.equal(seen, [0, 4, ['old', 4], ['a', 1]])
 
   await replica.close()
   for (const [stream, expected] of [

@@ -18,15 +18,15 @@ export class StateSubscriptions {
   readonly #notifiers = new Set<() => void>()
 
   /**
-   * Subscribes to a value, and returns a function that unsubscribes. If there is no state yet, the listener
-   * later receives the first value as both of its arguments.
+   * Subscribes to a value, and returns a function that unsubscribes. As soon as there is a state, the listener
+   * receives the current value as both of its arguments.
    */
   add<T>(
     select: BoundSelector<T>,
     listener: (value: T, before: T) => void,
     equal: (a: T, b: T) => boolean,
   ): () => void {
-    let lastSeen = select()
+    let lastSeen: ReturnType<BoundSelector<T>> = null
     let isSubscribed = true
 
     const notifyIfChanged = (): void => {
@@ -41,6 +41,7 @@ export class StateSubscriptions {
       })
     }
 
+    notifyIfChanged()
     this.#notifiers.add(notifyIfChanged)
     return () => {
       isSubscribed = false
@@ -49,7 +50,7 @@ export class StateSubscriptions {
   }
 
   /**
-   * Like `add`, but calls the listener for each changed entry of a table. `undefined` counts as an empty
+   * Calls the listener for each entry of a table that changes from now on. `undefined` counts as an empty
    * table.
    */
   addTable<Value>(
@@ -63,12 +64,14 @@ export class StateSubscriptions {
       return selected === null ? null : { value: requireTable(selected.value) }
     }
 
-    const reportChanges = (table: ReadonlyTable<Value>, before: ReadonlyTable<Value>): void => {
-      // `add` passes the same value twice only for the first state, all of whose entries count as added.
-      const isFirstState = table === before
-      const baseline = isFirstState ? emptyTable : before
+    // Entries that exist already are no changes. Without a state, all entries of the first one count as added.
+    let baseline = selectTable()?.value ?? emptyTable
 
-      for (const change of table.changesSince(baseline)) {
+    const reportChanges = (table: ReadonlyTable<Value>): void => {
+      const changes = table.changesSince(baseline)
+      baseline = table
+
+      for (const change of changes) {
         queueMicrotask(() => {
           if (isSubscribed) listener(change)
         })
