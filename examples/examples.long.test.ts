@@ -146,7 +146,7 @@ async function exerciseStore(curl: Curl): Promise<void> {
 
 test('config-store: the demo shows a state transfer and a CMAP change, and a watch follows a key', async () => {
   await using nodes = await startInMemory('config-store')
-  await nodes.terminal.expect(/Node 3 has fetched \d+ bytes.*Node 1 now accepts values of up to 16/s)
+  await nodes.terminal.expect(/Node 3 has fetched \d+ bytes.*Node 1 accepts values of up to 16/s)
   await using watch = follow(spawn('curl', ['-sN', `${await nodes.url(2)}/a?watch`]))
 
   await watch.expect(/^null\n/)

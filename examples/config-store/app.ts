@@ -23,7 +23,7 @@ export async function openApp({ map, port, ...replicaOptions }: AppOptions) {
   const log = (message: string) => console.log(`Node ${replica.status.self.nodeid} ${message}`)
   replica.subscribe(
     ({ settings }) => settings.valueBytesMax,
-    (limit) => log(`now accepts values of up to ${limit} bytes`),
+    (limit) => log(`accepts values of up to ${limit} bytes`),
   )
   replica.on('view', ({ members }) => log(`sees the nodes ${members.map(({ nodeid }) => nodeid).join(', ')}`))
   replica.on('transfer', ({ bytes, donor }) => log(`has fetched ${bytes} bytes of state from node ${donor}`))

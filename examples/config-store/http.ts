@@ -4,9 +4,12 @@
 //   GET    /key?watch            streams the entry whenever it changes
 //   PUT    /key[?ifRevision=N]   stores the request body
 //   DELETE /key[?ifRevision=N]   removes the key
+//
+// Any other request is rejected, because a guess could overwrite the wrong key, or ignore a condition.
 
+import { isUtf8 } from 'node:buffer'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { isRejection, QuorateError, type Replica } from '@quorate/core'
 import { type Entry, machine, valueBytesCeiling } from './machine.ts'
 
@@ -17,6 +20,14 @@ interface Reply {
   readonly body?: unknown
 }
 
+interface Target {
+  readonly key: string
+  readonly ifRevision: number | undefined
+  readonly isWatch: boolean
+}
+
+class BadRequest extends Error {}
+
 const deadlineMs = 30_000
 
 /** A watcher that falls further behind than this is disconnected, so that it cannot exhaust our memory. */
@@ -26,10 +37,10 @@ export function createStoreServer(store: Store): Server {
   return createServer(async (request, response) => {
     response.setHeader('content-type', 'text/plain; charset=utf-8')
     try {
-      const url = new URL(request.url ?? '/', 'http://localhost')
-      if (url.search === '?watch') return await watch(store, url.pathname, response)
+      const target = parseTarget(request)
+      if (target.isWatch) return await watch(store, target.key, response)
 
-      const { status, body } = await handle(store, url, request)
+      const { status, body } = await handle(store, target, request)
       response.writeHead(status).end(JSON.stringify(body))
     } catch (error) {
       response.writeHead(chooseStatus(error)).end((error as Error).message)
@@ -37,11 +48,24 @@ export function createStoreServer(store: Store): Server {
   })
 }
 
-async function handle(store: Store, url: URL, request: IncomingMessage): Promise<Reply> {
+/** Does not use `new URL`, which turns different paths into the same one, such as `//a/db` and `//b/db`. */
+function parseTarget({ method, url = '', headers }: IncomingMessage): Target {
+  const [, key, query] = /^((?:\/\w[\w.-]*)+)(?:\?(.*))?$/.exec(url) ?? []
+  if (key === undefined) throw new BadRequest('A key looks like /prod/db-1.url')
+  if (headers['if-match'] ?? headers['if-none-match'])
+    throw new BadRequest('For a condition, use ?ifRevision=N')
+
+  if (query === undefined) return { key, ifRevision: undefined, isWatch: false }
+  if (method === 'GET' && query === 'watch') return { key, ifRevision: undefined, isWatch: true }
+
+  const [, revision] = /^ifRevision=(\d+)$/.exec(query) ?? []
+  if (method !== 'GET' && revision !== undefined) return { key, ifRevision: Number(revision), isWatch: false }
+
+  throw new BadRequest('The only parameters are ?watch for GET, and ?ifRevision=N for PUT and DELETE')
+}
+
+async function handle(store: Store, { key, ifRevision }: Target, request: IncomingMessage): Promise<Reply> {
   const group = store.with({ deadlineMs })
-  const key = url.pathname
-  const condition = url.searchParams.get('ifRevision')
-  const ifRevision = condition === null ? undefined : Number(condition)
 
   switch (request.method) {
     case 'GET': {
@@ -53,7 +77,10 @@ async function handle(store: Store, url: URL, request: IncomingMessage): Promise
       if (length === undefined) return { status: 411 }
       if (Number(length) > valueBytesCeiling) return { status: 413 }
 
-      const revision = await group.submit.put({ key, value: await text(request), ifRevision })
+      const bytes = await buffer(request)
+      if (!isUtf8(bytes)) throw new BadRequest('The value must be text in UTF-8')
+
+      const revision = await group.submit.put({ key, value: bytes.toString(), ifRevision })
       return { status: 200, body: revision }
     }
     case 'DELETE': {
@@ -76,12 +103,12 @@ async function watch(store: Store, key: string, response: ServerResponse): Promi
   await store.with({ deadlineMs }).read(() => {})
   if (response.destroyed) return
 
-  send(store.state.entries.get(key))
   const unsubscribe = store.subscribe(({ entries }) => entries.get(key), send)
   response.on('close', unsubscribe)
 }
 
 function chooseStatus(error: unknown): number {
+  if (error instanceof BadRequest) return 400
   if (isRejection(error, machine, 'conflict')) return 409
   if (isRejection(error, machine, 'too-large')) return 413
   if (error instanceof QuorateError) return error.code === 'InvalidInput' ? 400 : 503

@@ -27,12 +27,24 @@ test('`valueBytesMax` limits the size of a value in bytes', () => {
   assert.throws(() => stage.submit.put({ key, value: 'grün' }), { code: 'too-large' })
 })
 
+test('a misspelt condition is rejected, instead of being ignored', () => {
+  const stage = new MachineStage(machine)
+  const misspelt = { key, value: 'blue', ifrevision: 7 }
+
+  assert.throws(() => stage.submit.put(misspelt), { code: 'InvalidInput' })
+})
+
 test('a watch sees a write on another node', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   await using writer = await openReplica({ machine, group: 'config', transport: network.node(1) })
   await using watcher = await openReplica({ machine, group: 'config', transport: network.node(2) })
   await watcher.ready()
-  const changed = new Promise((resolve) => watcher.subscribe(({ entries }) => entries.get(key), resolve))
+  const changed = new Promise((resolve) =>
+    watcher.subscribe(
+      ({ entries }) => entries.get(key),
+      (entry) => entry !== undefined && resolve(entry),
+    ),
+  )
 
   const revision = await writer.submit.put({ key, value: 'blue' })
 

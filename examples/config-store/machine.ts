@@ -13,7 +13,8 @@ export interface Entry {
 /** Upper bound of the setting `valueBytesMax`. */
 export const valueBytesCeiling = 65_536
 
-const target = z.object({ key: z.string().min(1).max(200), ifRevision: z.int().min(0).optional() })
+// A strict object rejects a misspelt `ifRevision`, which would otherwise make the write unconditional.
+const target = z.strictObject({ key: z.string().min(1).max(200), ifRevision: z.int().min(0).optional() })
 
 function hasConflict(entry: Entry | undefined, ifRevision: number | undefined): boolean {
   const revision = entry?.revision ?? 0

@@ -27,14 +27,24 @@ const forMs = z
 const leaseHandle = z.object({ address: z.ipv4(), token: z.int() })
 
 /** The addresses from `${network}.${first}` to `${network}.${last}`. */
-const range = z.object({
-  network: z.string().regex(/^(\d{1,3}\.){2}\d{1,3}$/),
-  first: host,
-  last: host,
-})
+const range = z
+  .strictObject({
+    network: z
+      .string()
+      .refine((network) => z.ipv4().safeParse(`${network}.0`).success, 'expected a prefix such as 10.0.0'),
+    first: host,
+    last: host,
+  })
+  .refine(({ first, last }) => first <= last, 'first must not be above last')
 export type Range = z.infer<typeof range>
 
-export const newPool = z.object({ name, range, webhook: z.url({ protocol: /^https?$/ }).optional() })
+// `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them.
+const webhook = z
+  .url({ protocol: /^https?$/ })
+  .max(1000)
+  .refine((url) => !/^[^/]*\/\/[^/]*@/.test(url), 'the URL must not contain a user or a password')
+
+export const newPool = z.strictObject({ name, range, webhook: webhook.optional() })
 
 export interface Lease {
   readonly address: string
@@ -103,7 +113,7 @@ export const machine = defineMachine({
   rejections: ['pool-exists', 'no-such-pool', 'pool-full', 'not-held'],
   inputs: {
     createPool: newPool,
-    allocate: z.object({ pool: name, owner: name, forMs }),
+    allocate: z.strictObject({ pool: name, owner: name, forMs }),
     renew: leaseHandle.extend({ forMs }),
     release: leaseHandle,
   },
@@ -161,9 +171,12 @@ async function notify({ webhook, expired }: ExpiryNotice, { signal }: { signal: 
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ expired }),
+    redirect: 'manual', // Otherwise, the status 200 of a login page would count as a success.
     signal,
   })
-  if (!response.ok) throw new Error(`${webhook} responded with ${response.status}`)
+  await response.body?.cancel()
+
+  if (!response.ok) throw new Error(`The webhook responded with ${response.status}`)
 }
 
 /** Queries that depend only on the leases can be reused with later versions of the state. */
@@ -180,4 +193,5 @@ export const service = defineService({
   watches: { leases: (state: LeaseState) => state.leases },
   events: 'reader',
   perform: { notify },
+  concurrency: { notify: 20 },
 })

@@ -15,6 +15,14 @@ test('a job runs when it is due, and never overlaps itself', () => {
   assert.deepEqual(stage.effects, ['ping'])
 })
 
+test('a URL with a password is rejected', () => {
+  const stage = new MachineStage(machine)
+
+  for (const url of ['http://ann:secret@127.0.0.1', 'http://secret@127.0.0.1', 'not a URL']) {
+    assert.throws(() => stage.submit.add({ ...ping, url }), { code: 'InvalidInput' })
+  }
+})
+
 test('a removed job no longer runs', () => {
   const stage = new MachineStage(machine)
   stage.submit.add(ping)

@@ -5,10 +5,17 @@ import { defineMachine, type EffectOutcome, isCron, Table } from '@quorate/core'
 import { z } from 'zod'
 
 const name = z.string().min(1).max(100)
-const job = z.object({
+
+// `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them.
+const url = z
+  .url({ protocol: /^https?$/ })
+  .max(1000)
+  .refine((url) => !/^[^/]*\/\/[^/]*@/.test(url), 'the URL must not contain a user or a password')
+
+const job = z.strictObject({
   name,
   cron: z.string().refine((cron) => isCron(cron), 'this is not a valid cron expression'),
-  url: z.url({ protocol: /^https?$/ }).max(1000),
+  url,
 })
 type Job = z.infer<typeof job>
 
@@ -40,7 +47,7 @@ export const machine = defineMachine({
   inputs: { add: job, remove: name },
   effects: {
     run: {
-      timeoutMs: 600_000,
+      timeoutMs: 60_000,
       retry: { attempts: 3, backoffMs: 1000 },
       done({ history, settings }, { name, dueAt }: Run, outcome: EffectOutcome<number>) {
         history.set(`${dueAt} ${name}`, { name, dueAt, outcome })

@@ -4,7 +4,7 @@
 
 import { defineService, serve } from '@quorate/server'
 import { machine } from './machine.ts'
-import { callWebhook } from './webhook.ts'
+import { callWebhook, concurrency } from './webhook.ts'
 
 export const service = defineService({
   machine,
@@ -13,6 +13,7 @@ export const service = defineService({
   queries: { history: ({ history }) => [...history].map(([, run]) => run) },
   watches: { runs: (state) => state.history },
   perform: { run: callWebhook },
+  concurrency: { run: concurrency },
 })
 
 await serve(service, { description: 'Calls webhooks on cron schedules.' })

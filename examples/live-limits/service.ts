@@ -14,7 +14,7 @@ const machine = defineMachine({
   settings,
   initial: () => ({ sold: [] as string[] }),
   rejections: ['sold-out'],
-  inputs: { buy: z.string() },
+  inputs: { buy: z.string().min(1).max(100) },
   reducers: {
     /** Returns the number of the ticket, counting from 1. */
     buy(state, buyer: string, ctx) {

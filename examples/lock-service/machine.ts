@@ -18,7 +18,7 @@ const ttlMs = z.int().min(1_000).max(3_600_000)
 
 /** Identifies a request. */
 export const ticket = z.object({ name, token: z.int() })
-type Ticket = z.infer<typeof ticket>
+export type Ticket = z.infer<typeof ticket>
 
 export function findStatus(locks: ReadonlyTable<Queue>, { name, token }: Ticket) {
   const queue = locks.get(name) ?? []
@@ -41,7 +41,7 @@ export const machine = defineMachine({
   initial: () => ({ locks: new Table<Queue>() }),
   rejections: ['queue-full', 'lost'],
   inputs: {
-    acquire: z.object({ name, owner: name, ttlMs: ttlMs.default(60_000) }),
+    acquire: z.strictObject({ name, owner: name, ttlMs: ttlMs.default(60_000) }),
     // A default here would silently shorten the lease of a caller who acquired with a longer TTL.
     renew: ticket.extend({ ttlMs }),
     release: ticket,

@@ -7,6 +7,7 @@ import { findStatus, machine, ticket } from './machine.ts'
 
 export const service = defineService({
   machine,
+  // Clients must trust each other, because any of them can release a lock with a token that it sees in `locks`.
   commands: { acquire: 'client', renew: 'client', release: 'client' },
   watches: {
     locks: (state) => state.locks,

@@ -16,8 +16,10 @@ async function charge(order: Order, signal: AbortSignal): Promise<boolean> {
     method: 'POST',
     headers: { 'content-type': 'application/json', 'idempotency-key': order.paymentId },
     body: JSON.stringify(order),
+    redirect: 'manual', // Otherwise, the status 200 of a login page would count as a payment.
     signal,
   })
+  await response.body?.cancel()
 
   if (response.ok) return true
   if (response.status === paymentDeclinedStatus) return false

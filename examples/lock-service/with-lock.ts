@@ -1,0 +1,96 @@
+// Runs work under one of machine.ts's locks, in a process that has its own replica.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Replica } from '@quorate/core'
+import { findStatus, type machine, type Ticket } from './machine.ts'
+
+type Locks = Replica<typeof machine>
+
+export interface HeldLock {
+  /** Pass it to every resource that the work changes, so that the resource can reject earlier holders. */
+  readonly token: number
+
+  /** Fires when the lock may have passed to somebody else. The work must then stop. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Waits for a lock, runs `work`, and releases the lock. Returns the result of `work`.
+ *
+ * @param ttlMs how long the lock outlives this process. It should exceed the time that the cluster needs to
+ * exclude a failed node, or that failure interrupts the work on all other nodes.
+ * @throws if the lock or the place in its queue was lost, even if `work` has finished
+ */
+export async function withLock<T>(
+  replica: Locks,
+  name: string,
+  work: (lock: HeldLock) => Promise<T>,
+  ttlMs = 30_000,
+): Promise<T> {
+  const group = replica.with({ deadlineMs: ttlMs })
+  const sentAtMs = performance.now()
+  const { token } = await group.submit.acquire({ name, owner: `node ${replica.status.self.nodeid}`, ttlMs })
+
+  const ticket = { name, token }
+  const lease = new AbortController()
+  keepRenewing(replica, ticket, { ttlMs, sentAtMs }, lease).catch((error) => lease.abort(error))
+
+  try {
+    await waitForGrant(replica, ticket, lease)
+    const result = await work({ token, signal: lease.signal })
+
+    lease.signal.throwIfAborted()
+    return result
+  } finally {
+    lease.abort(new Error(`The lock '${name}' was released`))
+
+    // If the release fails, the request has expired or soon will.
+    await group.submit.release(ticket).catch(() => {})
+  }
+}
+
+/**
+ * Renews the request until the lease ends, and ends it if a renewal comes too late. The TTL counts from when a
+ * request was *sent*, because the group may have started its own timer at any moment since.
+ */
+async function keepRenewing(
+  replica: Locks,
+  ticket: Ticket,
+  { ttlMs, sentAtMs }: { ttlMs: number; sentAtMs: number },
+  lease: AbortController,
+): Promise<never> {
+  const { signal } = lease
+  const expire = () => lease.abort(new Error(`The lock '${ticket.name}' could not be renewed in time`))
+  const delayUntil = (afterMs: number) => Math.max(0, sentAtMs + afterMs - performance.now())
+
+  while (true) {
+    const expiry = setTimeout(expire, delayUntil(ttlMs))
+
+    try {
+      await sleep(delayUntil(ttlMs / 3), null, { signal })
+      sentAtMs = performance.now()
+      await replica.with({ signal }).submit.renew({ ...ticket, ttlMs })
+    } finally {
+      clearTimeout(expiry)
+    }
+  }
+}
+
+/** Resolves once the lock is held. From then on, it still ends the lease if the request disappears. */
+function waitForGrant(replica: Locks, ticket: Ticket, lease: AbortController): Promise<void> {
+  return new Promise((resolve, reject) => {
+    // The first call has the current status, so no grant can be missed.
+    const unsubscribe = replica.subscribe(
+      ({ locks }) => findStatus(locks, ticket),
+      (status) => {
+        if (status === 'held') resolve()
+        if (status === 'lost') lease.abort(new Error(`The lock '${ticket.name}' was lost`))
+      },
+    )
+
+    lease.signal.addEventListener('abort', () => {
+      unsubscribe()
+      reject(lease.signal.reason)
+    })
+  })
+}
