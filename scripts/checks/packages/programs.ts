@@ -26,6 +26,7 @@ export async function programProblems(folder: string): Promise<string[]> {
       args: [simulationFile, '--seeds', '2', '--jobs', '1'],
       outcome: /^0: (.*\n)*2 of 2 seeds, .* all well\n/,
     },
+    { name: 'quorate-cluster', args: ['--help'], outcome: /^0: Usage: quorate-cluster / },
     { name: 'quorate', args: ['serve', '--help'], outcome: /^0: Usage: quorate serve / },
     {
       name: 'quorate',

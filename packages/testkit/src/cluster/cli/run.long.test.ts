@@ -1,0 +1,66 @@
+// Tests the `quorate-cluster` CLI on real daemons.
+
+import { spawn } from 'node:child_process'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { clusterTest } from '@quorate/test-support/cluster-test'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { follow } from '@quorate/test-support/terminal'
+import { waitUntil } from '@quorate/test-support/wait-until'
+import { equal, is, match } from 'uvu/assert'
+
+const test = clusterTest('quorate-cluster')
+const main = fileURLToPath(new URL('main.ts', import.meta.url))
+
+function start(...args: string[]) {
+  const folder = temporaryFolder('cluster-cli')
+  return { folder, terminal: follow(spawn(process.execPath, [...process.execArgv, main, '--folder', folder, ...args])) }
+}
+
+/** A process that was killed can linger as a zombie if nobody reaps it. */
+function isRunning(pid: string): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+  } catch {
+    return false
+  }
+}
+
+test('a node can be killed, restarted and inspected, and Ctrl-C leaves nothing running', async () => {
+  // Like tsx, this script does its work in a child process.
+  const script = join(temporaryFolder('cluster-cli'), 'work.sh')
+  writeFileSync(script, 'sleep 1000 & echo >> starts; echo "start $(wc -l < starts) has pid $!"; wait')
+  const { folder, terminal } = start('sh', script)
+  await using _ = terminal
+  const type = (line: string) => terminal.child.stdin?.write(`${line}\n`)
+
+  const pids = await Promise.all([1, 2, 3].map((id) => terminal.expect(new RegExp(`^${id}\\| start 1 has pid (\\d+)\n`, 'm'))))
+  type('kill 2')
+  await terminal.expect(/The command on node 2 was killed/)
+  equal(pids.map(isRunning), [true, false, true])
+
+  type('start 2')
+  pids.push(await terminal.expect(/^2\| start 2 has pid (\d+)\n/m))
+
+  type('3 corosync-cmapctl -g runtime.votequorum.this_node_id')
+  await terminal.expect(/^3\| runtime.* = 3\n/m)
+  type('3 echo daemon $(cat /run/corosync.pid)')
+  pids.push(await terminal.expect(/^3\| daemon (\d+)\n/m))
+
+  terminal.child.kill('SIGINT')
+  equal(await terminal.exit, [0, null])
+  await waitUntil(() => !pids.some(isRunning))
+  is(existsSync(join(folder, 'node1/starts')), true)
+})
+
+test('files are found from the folder of each node, and a failure on one node sets the exit code', async () => {
+  const { terminal } = start('sh', '-c', 'test -f "$0" && test $(hostname) != node2', 'package.json')
+  terminal.child.stdin?.end()
+
+  equal(await terminal.exit, [1, null])
+  match(terminal.output, 'node 1 exited with 0')
+  match(terminal.output, 'node 2 exited with 1')
+})
+
+test.run()
