@@ -7,7 +7,7 @@
 
 /** Declarations that every case can use. */
 export const prelude = `
-import { type DraftState, declareEvents, defineMachine, isUser, type ReadonlyState, Table } from '@quorate/core'
+import { type DraftState, declareEvents, defineMachine, isUser, type ReadonlyState, type Replica, Table, withoutFields } from '@quorate/core'
 import { defineService, operationsOf, query } from '@quorate/server'
 import { z } from 'zod'
 
@@ -89,7 +89,7 @@ function* inheritedWriterCases(): Iterable<Case> {
         yield {
           name: `inherited ${section}, and ${kind} has ${change}`,
           code: inheritWriter(writer, oldRows, collectionOf(row)),
-          expectedError: `${section}: a function was written for another type of state.rows`,
+          expectedError: `type of state.rows, so rewrite them or use withoutFields: ${section}`,
         }
       }
 
@@ -149,12 +149,61 @@ function* inheritedReaderCases(): Iterable<Case> {
 
 // ---- Other changes between versions
 
+/** Returns the source of a machine with settings, whose second version changes one of its two tables. */
+const changeOneTable = (functions: string): string => `
+  const v1 = defineMachine({
+    name: 'm',
+    version: 1,
+    settings: z.object({ step: z.int().default(1) }),
+    initial: () => ({ notes: new Table<Note>(), counts: new Table<number>() }),
+    inputs: { count: z.string() },
+    timers: { forget: ({ counts }, key: string) => void counts.delete(key) },
+    effects: { report: { done: ({ counts }, key: string) => void counts.delete(key) } },
+    reducers: {
+      count: ({ counts, settings }, key) => counts.set(key, settings.step).size,
+      size: ({ counts }) => counts.size,
+    },
+  })
+  const { reducers, timers, effects } = v1.definition
+  const initial2 = () => ({ notes: new Table<${incompatibleRows['a new column']}>(), counts: new Table<number>() })
+  const v2 = defineMachine({ ...v1.definition, version: 2, previous: v1, initial: initial2, migrate: initial2, ${functions} })`
+
+const hideNotes = `
+  timers: withoutFields(['notes'], timers),
+  effects: { report: { ...effects.report, ...withoutFields(['notes'], { done: effects.report.done }) } },
+  reducers: {
+    ...withoutFields(['notes'], reducers),
+    tag({ notes }, text: string, ctx) {
+      notes.set(text, { text, tags: [] })
+      ctx.schedule(text, { afterMs: 1 }, 'forget', text)
+    },
+  }`
+
 const versionChangeCases: Case[] = [
+  ...['reducers.count', 'reducers.size', 'timers.forget', 'effects.report'].map((name) => ({
+    name: `a table has changed, and the error names ${name}`,
+    code: changeOneTable(''),
+    expectedError: name,
+  })),
+  {
+    name: 'a table has changed, and withoutFields hides it',
+    code: `${changeOneTable(hideNotes)}
+      const size: Promise<number> = (null as unknown as Replica<typeof v2>).submit.count('a')`,
+    expectedError: null,
+  },
+  {
+    name: 'a table has changed, and withoutFields hides another one',
+    code: `const initial2 = () => ({ notes: ${changedTables['a new column']}, count: 0 })
+      const reducers = withoutFields(['count'], next.reducers)
+      defineMachine({ ...next, version: 2, initial: initial2, migrate: initial2, reducers })`,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
+  },
   ...(['no index', 'an index of another type'] as const).map((change) => ({
     name: `a reducer is inherited, and its table has ${change}`,
     code: `const initial2 = () => ({ notes: ${changedTables[change]}, count: 0 })
       defineMachine({ ...next, version: 2, initial: initial2, migrate: () => initial2() })`,
-    expectedError: 'was written for another type of state.notes',
+    expectedError: 'Written for another type of state.notes',
   })),
   {
     name: 'a reducer is inherited, and its table has one more index',
@@ -172,12 +221,12 @@ const versionChangeCases: Case[] = [
   {
     name: 'a reducer is inherited, and a field is gone',
     code: 'defineMachine({ ...next, version: 2, initial: () => ({ notes: initial().notes }) })',
-    expectedError: 'was written for another type of state.count',
+    expectedError: 'Written for another type of state.count',
   },
   {
     name: 'a reducer is inherited, and the events have a new field',
     code: 'defineMachine({ ...next, version: 2, events: declareEvents<Note & { at: number }>(), migrate: (old) => old })',
-    expectedError: 'was written for another type of events',
+    expectedError: 'Written for another type of events',
   },
   {
     name: 'a reducer is inherited, and there is one more kind of event and rejection',
@@ -188,7 +237,7 @@ const versionChangeCases: Case[] = [
   {
     name: 'a reducer is inherited, and its rejections are not',
     code: "defineMachine({ ...next, version: 2, rejections: ['empty', 'full'] })",
-    expectedError: "may reject with 'taken'",
+    expectedError: "May reject with 'taken'",
   },
   {
     name: 'a reducer is inherited, and its input has another type',

@@ -47,11 +47,13 @@ type WithAnyContext<Args extends readonly unknown[]> = {
  */
 export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership, OnSettings> =
   NumberOr<
-    | BrokenFunctions<'reducers', All[keyof All], State, Event, Code>
-    | BrokenFunctions<'timers', Timers[keyof Timers], State, Event, string>
-    | BrokenFunctions<'effects', DoneOf<Effects[keyof Effects]>, State, Event, string>
-    | BrokenFunctions<'onMembership', Membership, State, Event, string>
-    | BrokenFunctions<'onSettings', OnSettings, State, Event, string>
+    | Summarize<
+        | FindingsIn<'reducers', All, State, Event, Code>
+        | FindingsIn<'timers', Timers, State, Event, string>
+        | FindingsIn<'effects', DoneFunctions<Effects>, State, Event, string>
+        | Findings<'onMembership', Membership, State, Event, string>
+        | Findings<'onSettings', OnSettings, State, Event, string>
+      >
     | ([Previous] extends [Machine]
         ? BrokenTimers<TimersOf<Previous>, Timers> | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>
         : never)
@@ -59,22 +61,58 @@ export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, M
 
 type NumberOr<Message> = [Message] extends [never] ? number : Message
 
-type DoneOf<Effect> = Effect extends { readonly done: infer Done } ? Done : never
+type DoneFunctions<Effects> = {
+  [Name in keyof Effects]: Effects[Name] extends { readonly done: infer Done } ? Done : never
+}
+
+/** A problem with one reused function. */
+interface Finding<Problem = string, Name = string> {
+  readonly problem: Problem
+  readonly name: Name
+}
 
 /**
- * Reports reused functions that were written for a different state or context. Ordinary assignability is too
+ * Turns findings into one message for each problem, which lists the functions that have it. A message for each
+ * function would not do, because the compiler prints only the first few members of a union.
+ */
+type Summarize<All extends Finding, Problem = All['problem']> = Problem extends string
+  ? `${Problem}: ${Join<Extract<All, Finding<Problem>>['name']>}`
+  : never
+
+/** Joins the members of a union of strings with commas. */
+type Join<Names, Joined extends string = '', Last = LastOf<Names>> = [Names] extends [never]
+  ? Joined
+  : Join<Exclude<Names, Last>, Joined extends '' ? Last & string : `${Last & string}, ${Joined}`>
+
+/** Picks one member of a union. It turns the union into overloads, from which inference takes the last. */
+type LastOf<Union> = (Union extends unknown ? (overload: () => Union) => void : never) extends (
+  overloads: infer Overloads,
+) => void
+  ? Overloads extends () => infer Last
+    ? Last
+    : never
+  : never
+
+type FindingsIn<Option extends string, Functions, State, Event, Code> = {
+  [Name in keyof Functions & string]: Findings<`${Option}.${Name}`, Functions[Name], State, Event, Code>
+}[keyof Functions & string]
+
+/**
+ * Reports a reused function that was written for a different state or context. Ordinary assignability is too
  * lenient here: a function written for `{ text }[]` accepts `{ text, tags }[]`, although it would then store
  * rows without `tags`, and it could likewise emit outdated events.
  *
  * The state is always argument 0. The context is argument 2, or 3 in an effect's `done`.
  */
-type BrokenFunctions<Option extends string, Fn, State, Event, Code> = Fn extends (
-  ...args: infer Args
-) => unknown
-  ? `${Option}: a function ${
-      | `was written for another type of state.${ChangedFields<Args[0], State> & string}`
-      | BrokenContext<Exclude<Args[2 | 3], undefined>, Event, Code>}`
+type Findings<Name extends string, Fn, State, Event, Code> = Fn extends (...args: infer Args) => unknown
+  ? EachFinding<
+      | `Written for another type of state.${ChangedFields<Args[0], State> & string}, so rewrite them or use withoutFields`
+      | BrokenContext<Exclude<Args[2 | 3], undefined>, Event, Code>,
+      Name
+    >
   : never
+
+type EachFinding<Problem, Name extends string> = Problem extends string ? Finding<Problem, Name> : never
 
 /** The names of the fields of `Old` that are missing from `State` or have an incompatible type there. */
 type ChangedFields<Old, State> = unknown extends State | Old
@@ -114,11 +152,11 @@ type BrokenEvents<Old, New> = unknown extends Old
   ? never
   : [Old] extends [Immutable<New>]
     ? never
-    : 'was written for another type of events'
+    : 'Written for another type of events'
 
 type BrokenCodes<Old extends string, New> = string extends Old
   ? never
-  : `may reject with '${Exclude<Old, New>}', which rejections lacks`
+  : `May reject with '${Exclude<Old, New>}', which rejections lacks`
 
 /**
  * Makes `migrate` mandatory unless the old state and events are valid for the new version, whose readers
