@@ -87,7 +87,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
 /** Codes of `explainOutage`, and the reasons of an `Obstacle`. */
 export const outageMeanings: Readonly<Record<string, string>> = {
   ambiguous: 'The logs differ, and no present node can tell which is right.',
-  bootstrap: 'The group has not started, because a voter is missing.',
+  bootstrap: 'The group has not started because a voter is missing, or this empty node cannot reach it.',
   'broken-order': 'Corosync delivered messages in different orders.',
   'catching-up': 'This node is fetching what it has missed. Wait.',
   'corosync-down': 'Corosync is down on this host.',

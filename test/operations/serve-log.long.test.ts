@@ -46,7 +46,7 @@ test('the log says where the service listens, and what to do when it has lost it
   )
   const blockedAt = await waitForMessage(
     first,
-    /^Nothing can be committed here: .* Start node 2, or restart it if it already runs$/,
+    /^Nothing can be committed here: .* Start node 2\. If it already runs, check the network/,
   )
 
   const second = serve(cluster.node(2), '--host', '::1', '--port', '8091')

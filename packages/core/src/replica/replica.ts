@@ -406,7 +406,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Calls `lead` whenever this replica becomes the leader of its group. Returns a function that stops `lead`
-   * and resolves once it has returned.
+   * and resolves once it has returned, so `lead` itself must not await it.
    *
    * A group has only one leader at a time, unless clock jumps add up to more than the lease's
    * safety margin (R14.4). Even then, other services can reject the leader with the lower `token`.

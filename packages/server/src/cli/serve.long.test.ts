@@ -3,11 +3,14 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { QuorateError, type Replica } from '@quorate/core'
 import { occupyPort } from '@quorate/test-support/occupy-port'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
@@ -37,6 +40,8 @@ test('an invalid command line is reported before anything is opened', async () =
     // The verbs would ignore these options, and act on another group.
     [['--group', 'other', 'reset', '--yes'], 2, /^--group is an option for running a node/],
     [['--port', '1', '--greeting', 'Hi', 'status'], 2, /^--greeting is an option for running a node/],
+    [['stauts'], 2, /unknown command 'stauts'/],
+    [['doctor', '--json'], 2, /unknown command 'doctor'/],
     [['--storage', ''], 2, /^--storage is empty/],
   ] as const
 
@@ -47,6 +52,18 @@ test('an invalid command line is reported before anything is opened', async () =
     is(code, expected, `${options.join(' ')}: ${output}`)
     match(output ?? '', message)
   }
+})
+
+test('a node that hangs is reported as such, without the advice to start one', async () => {
+  const socket = join(temporaryFolder('serve'), 'operator')
+  const silentNode = createServer().listen(socket).unref()
+  await once(silentNode, 'listening')
+
+  const env = { ...process.env, QUORATE_OPERATOR: socket }
+  const output = await text(spawn(process.execPath, [...process.execArgv, script, 'status'], { env }).stderr)
+  silentNode.close()
+
+  match(output, /runs, but does not respond\. See "journalctl --unit=counter"\n$/)
 })
 
 test('--dev runs three nodes without Corosync, and responds to waiting clients on shutdown', async () => {

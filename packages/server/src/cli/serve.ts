@@ -161,10 +161,24 @@ export async function serve(
   })
 
   addVerbs(cli, createService({ ...cli.opts(), port }), { port, group, directPort }, io)
+  rejectUnknownVerbs(cli)
 
   const exitCode = await runWithIo(cli, process.argv.slice(2), io)
   setExitCode(exitCode)
   forceExitAfter(graceMs)
+}
+
+/**
+ * Because the CLI also runs without a verb, commander would report a mistyped verb as a surplus argument. Call
+ * this after adding the verbs, which would otherwise inherit these settings.
+ */
+function rejectUnknownVerbs(cli: Command): void {
+  cli.allowExcessArguments().passThroughOptions()
+
+  cli.hook('preAction', (root, command) => {
+    const [verb] = root.args
+    if (command === root && verb !== undefined) root.error(`error: unknown command '${verb}'`)
+  })
 }
 
 function deriveDirectPort(port: number): number {

@@ -67,14 +67,16 @@ export function addDoctorCommand(cli: Command, io: Io): void {
 }
 
 async function diagnose(target: GroupTarget, dataDirectory: string, signal: AbortSignal): Promise<Diagnosis> {
-  const [corosync, clock, group, shm, disk] = await Promise.all([
+  const [corosync, clock, group, disk] = await Promise.all([
     checkCorosync(signal),
     checkSynchronized(signal),
     checkGroup(target, signal),
-    checkSharedMemory(),
     checkDisk(dataDirectory),
   ])
   const secrets = checkSecrets(dataDirectory)
+
+  const hasQuorum = group['quorum']?.result === 'ok' || group['quorum']?.result === 'warning'
+  const shm = await checkSharedMemory({ isNodeReady: hasQuorum && !target.hasExplicitUrls })
 
   // The keys are the names of the checks, and their order is that of the report.
   const verdicts: Verdicts = { ...corosync, clock, ...group, secrets, shm, disk }

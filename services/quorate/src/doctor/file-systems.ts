@@ -35,22 +35,32 @@ const tmpfsType = 0x01021994
  */
 const tmpfileFlag = 0o20000000 | constants.O_DIRECTORY
 
-export async function checkSharedMemory(): Promise<Verdict> {
+interface ShmUsers {
+  /** True if this host's node works, and therefore has its connections to Corosync. */
+  readonly isNodeReady: boolean
+}
+
+export async function checkSharedMemory(users: ShmUsers): Promise<Verdict> {
   try {
     const [stats, names] = await Promise.all([statfs(shmPath), readdir(shmPath)])
-    return checkShmUsage(stats, findLeftovers(names))
+    return checkShmUsage(stats, findLeftovers(names), users)
   } catch (error) {
     return failed(`${shmPath} cannot be read: ${(error as Error).message}`, 'Mount a tmpfs there')
   }
 }
 
-function checkShmUsage({ bavail, blocks, bsize }: StatsFs, leftovers: readonly string[]): Verdict {
+export function checkShmUsage(
+  { bavail, blocks, bsize }: Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'>,
+  leftovers: readonly string[],
+  { isNodeReady }: ShmUsers,
+): Verdict {
   const freeBytes = bavail * bsize
   const usage = `${shmPath} has ${formatBytes(freeBytes)} of ${formatBytes(blocks * bsize)} free`
 
   // A tmpfs without a size limit reports zero blocks.
   if (blocks > 0 && freeBytes < shmFreeBytesMin) {
-    return failed(
+    const report = isNodeReady ? warning : failed
+    return report(
       `${usage}, which is too little for new connections to Corosync`,
       adviseFreeingSpace(leftovers),
     )

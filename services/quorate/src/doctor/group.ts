@@ -3,7 +3,13 @@
 
 import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
-import { explain, findServiceProblem, hasServiceUnit, unresponsive } from '@quorate/server/internal/commands'
+import {
+  explain,
+  findServiceProblem,
+  hasServiceUnit,
+  readNodeList,
+  unresponsive,
+} from '@quorate/server/internal/commands'
 import { ClusterClient } from '../cluster/client.ts'
 import { hostPaths } from '../cluster/conf.ts'
 import { operatorSocket, quorate } from '../connection.ts'
@@ -17,6 +23,11 @@ export interface GroupTarget {
 
   /** True if the user named the nodes, and therefore expects them to respond. */
   readonly hasExplicitUrls: boolean
+}
+
+interface NodeVotes {
+  readonly nodeid: number
+  readonly votes: number
 }
 
 /** Codes of the problems that put the quorum at risk. */
@@ -43,7 +54,7 @@ export async function checkGroup(target: GroupTarget, signal: AbortSignal): Prom
       service: ok(`Node ${status.node} responds`),
       'group-clock': checkGroupClock(status, sentAtMs, Date.now()),
       direct: checkDirectChannel(status),
-      quorum: checkQuorum(status),
+      quorum: checkQuorum(status, await readNodeList()),
       problems: checkProblems(status),
       peers: await checkPeers(status, client.nodes),
       ...(await checkServices(status, client, signal)),
@@ -97,7 +108,7 @@ function diagnoseLocalService({ urls }: ClientOptions): Verdict | null {
   return failed(message, hint)
 }
 
-function checkQuorum({ node, quorum, voters, problems }: Status): Verdict {
+function checkQuorum({ node, quorum, voters, problems }: Status, listed: readonly NodeVotes[]): Verdict {
   if (!quorum) {
     const outage = problems.find((problem) => problem.node === node && problem.isCritical)
     if (outage !== undefined) return failed(outage.message, outage.hint)
@@ -107,7 +118,19 @@ function checkQuorum({ node, quorum, voters, problems }: Status): Verdict {
   const risk = problems.find(({ code }) => quorumRisks.includes(code))
   if (risk !== undefined) return warning(risk.message, risk.hint)
 
-  return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)
+  const summary = `The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`
+  return (voters.policy === 'majority' ? checkVotes(voters.nodeids, listed) : null) ?? ok(summary)
+}
+
+/** Hosts without a vote in Corosync are often switched off, but the group would count on them. */
+export function checkVotes(voters: readonly number[], listed: readonly NodeVotes[]): Verdict | null {
+  const node = listed.find(({ nodeid, votes }) => votes === 0 && voters.includes(nodeid))
+  if (node === undefined) return null
+
+  return warning(
+    `Node ${node.nodeid} has "quorum_votes: 0" in corosync.conf, but is a voter of the group`,
+    `If that host is often off, run "quorate members remove ${node.nodeid}"`,
+  )
 }
 
 /**

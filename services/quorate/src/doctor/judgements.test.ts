@@ -4,9 +4,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
 import { checkGroupClock } from './clocks.ts'
 import { checkLinkStats, checkTotemSettings, checkVersion, corosyncVersionMin } from './corosync.ts'
+import { checkShmUsage } from './file-systems.ts'
+import { checkVotes } from './group.ts'
 
 test('a Corosync version before 3.1.6 fails the check, and an unknown version is a warning', () => {
   const check = (version: string): string =>
@@ -17,6 +19,20 @@ test('a Corosync version before 3.1.6 fails the check, and an unknown version is
     is(check(version), 'ok', version)
   }
   is(check('UNKNOWN'), 'warning')
+})
+
+test('a voter to which Corosync gives no vote is a warning', () => {
+  const nodes = [1, 1, 0].map((votes, index) => ({ nodeid: index + 1, votes }))
+
+  match(checkVotes([1, 2, 3], nodes)?.hint ?? '', 'quorate members remove 3')
+  is(checkVotes([1, 2], nodes), null)
+})
+
+test('little room in /dev/shm fails the check only while no node is ready here', () => {
+  const stats = { bavail: 1000, blocks: 16_000, bsize: 4096 }
+
+  is(checkShmUsage(stats, [], { isNodeReady: false }).result, 'failed')
+  is(checkShmUsage(stats, [], { isNodeReady: true }).result, 'warning')
 })
 
 test('the Debian package requires the same Corosync version as doctor', () => {

@@ -107,7 +107,7 @@ function findHint(thrown: unknown, message: string): string | null {
   if (frozenObjectPattern.test(message)) {
     return (
       'a reducer may change the draft that it gets as state, but not its context, replica.state, or objects that ' +
-      'existed before the command. Copy what you want to change'
+      "existed before the command. Change a table's row with table.update, and copy anything else"
     )
   }
   return null

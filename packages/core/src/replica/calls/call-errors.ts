@@ -99,11 +99,10 @@ export function lostByDivergence(): QuorateError {
 
 // Lost contact with the group
 
-export function noQuorum(status: ParticipationStatus): QuorateError {
-  return new QuorateError(
-    'NoQuorum',
-    `No quorum: ${explainNotPrimary(status)}. For the last known state, read replica.state`,
-  )
+/** @param applied the last applied index. At 0, the state is only the machine's initial one. */
+export function noQuorum(status: ParticipationStatus, applied: Index): QuorateError {
+  const fallback = applied > 0 ? '. For the last known state, read replica.state' : ''
+  return new QuorateError('NoQuorum', `No quorum: ${explainNotPrimary(status)}${fallback}`)
 }
 
 export function explainNotPrimary({ obstacle, members, catchingUp }: ParticipationStatus): string {

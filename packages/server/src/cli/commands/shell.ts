@@ -18,7 +18,7 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '../command-line/nodes.ts'
-import { findServiceProblem } from '../host/unit-state.ts'
+import { findServiceProblem, unresponsive } from '../host/unit-state.ts'
 import { Failover } from './failover.ts'
 import { GroupClient } from './group-client.ts'
 
@@ -257,10 +257,19 @@ function stripRequestLocation(message: string): string {
 }
 
 function explainOutage(error: ServiceError, { name, group, port, startHint }: ServiceInfo): string {
+  const ownNode = findOwnNode(group, port)
+
   // If we could not even connect to the local node, systemd may know why.
-  if (error.outcome !== 'unknown' && error.message.includes(`${findOwnNode(group, port)}: connect`)) {
+  if (error.outcome !== 'unknown' && error.message.includes(`${ownNode}: connect`)) {
     const problem = findServiceProblem(name)
     if (problem !== null) return `${problem.message}. ${problem.hint}`
+  }
+
+  // The operator's socket has accepted the connection, so there is a node, and starting one would not help.
+  if (ownNode.startsWith('unix:') && error.message.includes(`${ownNode}: no response`)) {
+    const { message, hint } = unresponsive(name)
+    const failure = error.outcome === 'unknown' ? explainUnavailable(error) : error.message
+    return `${failure}. ${message}. ${hint}`
   }
 
   return explainUnavailable(error, startHint)

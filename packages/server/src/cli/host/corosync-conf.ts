@@ -20,6 +20,9 @@ const nodeBlock = /^\s*node\s*\{[^}]*/gm
 export interface ListedNode {
   readonly nodeid: number
 
+  /** Its votes in Corosync's quorum. They do not affect who votes in a group. */
+  readonly votes: number
+
   /** The node's address on each link. pcs and Proxmox may write host names instead of IP addresses. */
   readonly addresses: readonly string[]
 
@@ -65,11 +68,12 @@ export function findOwnEntry(nodes: readonly ListedNode[]): ListedNode | undefin
 
 async function resolveNode(block: string, localAddresses: readonly string[]): Promise<ListedNode> {
   const [nodeid] = listValues(block, /nodeid/)
+  const [votes = 1] = listValues(block, /quorum_votes/)
   const addresses = listLinks(block)
 
   const isLocal = await Promise.all(addresses.map((address) => resolvesToAny(address, localAddresses)))
   const foreign = addresses.filter((_, index) => !isLocal[index])
-  return { nodeid: Number(nodeid), addresses, foreign }
+  return { nodeid: Number(nodeid), votes: Number(votes), addresses, foreign }
 }
 
 function listLocalAddresses(): string[] {
