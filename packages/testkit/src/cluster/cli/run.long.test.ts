@@ -15,7 +15,10 @@ const main = fileURLToPath(new URL('main.ts', import.meta.url))
 
 function start(...args: string[]) {
   const folder = temporaryFolder('cluster-cli')
-  return { folder, terminal: follow(spawn(process.execPath, [...process.execArgv, main, '--folder', folder, ...args])) }
+  return {
+    folder,
+    terminal: follow(spawn(process.execPath, [...process.execArgv, main, '--folder', folder, ...args])),
+  }
 }
 
 /** A process that was killed can linger as a zombie if nobody reaps it. */
@@ -35,7 +38,9 @@ test('a node can be killed, restarted and inspected, and Ctrl-C leaves nothing r
   await using _ = terminal
   const type = (line: string) => terminal.child.stdin?.write(`${line}\n`)
 
-  const pids = await Promise.all([1, 2, 3].map((id) => terminal.expect(new RegExp(`^${id}\\| start 1 has pid (\\d+)\n`, 'm'))))
+  const pids = await Promise.all(
+    [1, 2, 3].map((id) => terminal.expect(new RegExp(`^${id}\\| start 1 has pid (\\d+)\n`, 'm'))),
+  )
   type('kill 2')
   await terminal.expect(/The command on node 2 was killed/)
   equal(pids.map(isRunning), [true, false, true])

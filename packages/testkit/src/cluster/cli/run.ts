@@ -74,7 +74,9 @@ async function runCluster(commandLine: readonly string[], folder: string): Promi
   const interrupted = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)))
   console.log(`The nodes run in ${join(folder, 'node1')} to node3. ${instructions}\n`)
 
-  const runners = cluster.nodes.map((node) => new NodeRunner(node, commandLine, resolve(folder, `node${node.id}`)))
+  const runners = cluster.nodes.map(
+    (node) => new NodeRunner(node, commandLine, resolve(folder, `node${node.id}`)),
+  )
   for (const runner of runners) runner.start()
 
   const input = createInterface({ input: process.stdin }).on('line', (line) => obey(line.trim(), runners))
