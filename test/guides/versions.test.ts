@@ -43,8 +43,8 @@ test("the guide's subscription continues through the switch", async () => {
   writeFileSync(join(folder, 'example.mjs'), transformSync(source, { loader: 'ts', target: 'node20' }).code)
   const { printed } = await import(join(folder, 'example.mjs'))
 
-  // The new version's subscription starts with the migrated state.
-  equal(printed, [5, 5, 7])
+  // Each subscription starts with the current state, which for the new version is the migrated one.
+  equal(printed, [0, 5, 5, 7])
 })
 
 test.run()

@@ -233,7 +233,10 @@ test(
 
     await waitUntil(() => first.status.members.length === 2 && first.status.obstacle !== null, 'node 1 waits')
     const late = await first.ready({ deadlineMs: 100 }).catch(String)
-    assert.match(String(late), /deadline passed before the replica was ready: .* start node 3, or restart it/)
+    assert.match(
+      String(late),
+      /deadline passed before the replica was ready: .* start node 3\. If it already runs/,
+    )
     assert.is(first.status.obstacle?.reason, 'bootstrap')
 
     await cluster.open(3)

@@ -265,7 +265,10 @@ test('without a listener for `no-quorum`, a process warning names the missing no
   const [warning] = (await warned) as [Error & { code: string }]
 
   assert.is(warning.code, 'QUORATE_NO_QUORUM')
-  assert.match(warning.message, /^The replica of 'alone' on node 1 waits\. .* start node 2, or restart it/)
+  assert.match(
+    warning.message,
+    /^The replica of 'alone' on node 1 waits\. .* start node 2\. If it already runs/,
+  )
 })
 
 test('with a listener for `no-quorum`, there is no process warning', async () => {
