@@ -88,6 +88,13 @@ export const faultsInRecovery = {
     file: 'protocol/round/install.ts',
     text: ' || replaces(state.group, group)',
   },
+  'replaced-group-counted': {
+    rule: 'R5.61',
+    fault: 'An empty coordinator asks the operator to choose between a group and the one that replaces it.',
+    file: 'protocol/round/tally.ts',
+    text: 'omitReplacedGroups(admitted)',
+    becomes: 'admitted',
+  },
   'replaced-group-conflicts': {
     rule: 'R5.61',
     fault: 'The recovered group reports a retired replica as a conflict.',

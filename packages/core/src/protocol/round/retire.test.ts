@@ -139,6 +139,25 @@ testRule(test, 'retired replicas are no conflict', 'replaced-group-conflicts', (
   assert.not.match(ensemble.transcript.join(), 'conflict')
 })
 
+testRule(
+  test,
+  'an empty coordinator between both groups continues the later one',
+  'replaced-group-counted',
+  (protocol) => {
+    const { ensemble } = withTwoSides(3, protocol)
+    ensemble.restartBlank(1)
+
+    // Node 2 hears of the later group only when both have promised the empty node's ballot.
+    ensemble.lose = (to, from, { type }) =>
+      from === 3 && (type === 'prepare' || (type === 'refuse' && to === 2))
+    formView(ensemble, [1, 2, 3])
+
+    assert.not.match(ensemble.transcript.join(), 'groups')
+    assert.is(ensemble.words(1), 'new')
+    assertRetired(ensemble, 2, 'old')
+  },
+)
+
 testRule(test, 'an INSTALL of the old group stops nobody', 'replaced-group-stops-recovered', (protocol) => {
   // The recovered group has the voter 3 only, and a process with the old data returns on that node.
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
