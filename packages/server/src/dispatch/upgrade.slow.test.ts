@@ -104,9 +104,9 @@ test('the built-in routes keep working during the upgrade', async ({ group }) =>
     logState: { index: replica.history.last },
   }
 
-  // The `rows` query is left out, because it needs a table and the machine has none.
+  // `rows` needs a table, which the machine lacks, and only the operator's socket serves `checkRecovery`.
   const adminQueries = Object.keys(app.swagger().paths ?? {}).flatMap(
-    (path) => /^.queries.admin.(?!rows)(.*)/.exec(path)?.[1] ?? [],
+    (path) => /^.queries.admin.(?!rows|checkRecovery)(.*)/.exec(path)?.[1] ?? [],
   )
 
   ok(adminQueries.length > 10)

@@ -41,10 +41,7 @@ export const checkRecoveryQuery = define.query({
     })
     .meta({ title: 'RecoveryPlan', description: 'What a recovery from one node would do' }),
   async run({ voters }, { address, node, context }): Promise<RecoveryPlan> {
-    if (address !== 'socket') {
-      const message = `Only the operator's socket checks a recovery. Run "${cliName()} recover" on the host of this node`
-      throw new RequestError(403, 'forbidden', message)
-    }
+    if (address !== 'socket') throw notOnSocket()
 
     checkRecovery(node.replica.status, node.status.nodes, voters)
     const probeWarnings = await checkOtherNodes(node, context.endpoint)
@@ -54,6 +51,11 @@ export const checkRecoveryQuery = define.query({
     return { ...plan, warnings: [...plan.warnings, ...probeWarnings] }
   },
 })
+
+function notOnSocket(): RequestError {
+  const message = `Only the operator's socket checks a recovery. Run "${cliName()} recover" on the host of this node`
+  return new RequestError(403, 'forbidden', message)
+}
 
 /**
  * Runs the checks that need only this node's own knowledge, and returns the plan as far as it is known.

@@ -38,6 +38,7 @@ const minuteMs = 60_000
 /** Returns a node's current samples that match the pattern. */
 async function scrape(group: Group, nodeid: number, pattern: RegExp): Promise<string[]> {
   const { app, replica } = group.node(nodeid)
+  await replica.ready()
   await replica.barrier()
 
   const lines = (await app.inject('/metrics')).body.split('\n')
