@@ -39,7 +39,23 @@ const listSeeds = (testIndex: number): number[] =>
 function simulateDisks(seed: number): (readonly DiskLife[])[] {
   const diskLives: DiskLife[][] = []
   playProtocol({ seed, steps, disks: true, operator: 'hasty', diskLives })
-  return diskLives.map((lives) => lives.map((life) => ({ ...life, writes: life.writes.map(withOwner) })))
+
+  return diskLives
+    .map((lives, index) => (index % 2 === 0 ? archiveInsteadOfLosing(lives) : lives))
+    .map((lives) => lives.map((life) => ({ ...life, writes: life.writes.map(withOwner) })))
+}
+
+/**
+ * Simulated replicas hardly ever archive their state, because they never diverge. But the process that follows
+ * a lost disk could just as well have started by archiving that disk's content.
+ */
+function archiveInsteadOfLosing(lives: readonly DiskLife[]): DiskLife[] {
+  return lives.map((life, index) => {
+    if (!lives[index - 1]?.isLost) return { ...life, isLost: false }
+
+    const writes: StorageWrite[] = [{ archive: true }, ...life.writes]
+    return { writes, done: life.done.map((count) => count + 1), kept: life.kept + 1, isLost: false }
+  })
 }
 
 const withOwner = (write: StorageWrite): StorageWrite =>
@@ -48,7 +64,7 @@ const withOwner = (write: StorageWrite): StorageWrite =>
 const simulateWrites = (seed: number): StorageWrite[] =>
   simulateDisks(seed).flatMap((lives) => lives.flatMap((life) => life.writes))
 
-/** Few runs archive a state, and their seeds change whenever the simulator does. */
+/** Not all runs archive a state, and their seeds change whenever the simulator does. */
 function findArchivingSeed(): number {
   for (let seed = 1; seed <= 200; seed++)
     if (simulateWrites(seed).some((write) => 'archive' in write)) return seed
