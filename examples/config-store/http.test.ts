@@ -34,6 +34,8 @@ const unclearCalls: readonly Call[] = [
   { path: '/db?watch' },
   { path: '/db', headers: { 'if-match': '"1"' } },
   { path: '/db', headers: { 'if-none-match': '*' } },
+  { path: '/db', headers: { 'if-unmodified-since': new Date(0).toUTCString() } },
+  { path: '/db', headers: { 'content-range': 'bytes 5-9/10' } },
   { path: '/db', body: Uint8Array.of(0xff) },
   { method: 'DELETE', path: '/db?if-revision=1' },
   { method: 'GET', path: '/db?watch=true' },

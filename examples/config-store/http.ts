@@ -52,8 +52,9 @@ export function createStoreServer(store: Store): Server {
 function parseTarget({ method, url = '', headers }: IncomingMessage): Target {
   const [, key, query] = /^((?:\/\w[\w.-]*)+)(?:\?(.*))?$/.exec(url) ?? []
   if (key === undefined) throw new BadRequest('A key looks like /prod/db-1.url')
-  if (headers['if-match'] ?? headers['if-none-match'])
-    throw new BadRequest('For a condition, use ?ifRevision=N')
+
+  const unsupported = Object.keys(headers).find((name) => name.startsWith('if-') || name === 'content-range')
+  if (method !== 'GET' && unsupported !== undefined) throw new BadRequest(`${unsupported} is not supported`)
 
   if (query === undefined) return { key, ifRevision: undefined, isWatch: false }
   if (method === 'GET' && query === 'watch') return { key, ifRevision: undefined, isWatch: true }

@@ -38,11 +38,16 @@ const range = z
   .refine(({ first, last }) => first <= last, 'first must not be above last')
 export type Range = z.infer<typeof range>
 
-// `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them.
+/** `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them. */
+function hasLogin(text: string): boolean {
+  const url = URL.parse(text)
+  return url !== null && (url.username !== '' || url.password !== '')
+}
+
 const webhook = z
   .url({ protocol: /^https?$/ })
   .max(1000)
-  .refine((url) => !/^[^/]*\/\/[^/]*@/.test(url), 'the URL must not contain a user or a password')
+  .refine((url) => !hasLogin(url), 'the URL must not contain a user or a password')
 
 export const newPool = z.strictObject({ name, range, webhook: webhook.optional() })
 

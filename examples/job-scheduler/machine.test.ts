@@ -18,9 +18,15 @@ test('a job runs when it is due, and never overlaps itself', () => {
 test('a URL with a password is rejected', () => {
   const stage = new MachineStage(machine)
 
-  for (const url of ['http://ann:secret@127.0.0.1', 'http://secret@127.0.0.1', 'not a URL']) {
+  for (const url of [
+    'http://ann:secret@127.0.0.1',
+    'http://secret@127.0.0.1',
+    'http:///a:b@host',
+    'not a URL',
+  ]) {
     assert.throws(() => stage.submit.add({ ...ping, url }), { code: 'InvalidInput' })
   }
+  stage.submit.add({ ...ping, url: 'https://host?to=ann@example.org' })
 })
 
 test('a removed job no longer runs', () => {

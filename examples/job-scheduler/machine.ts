@@ -6,11 +6,16 @@ import { z } from 'zod'
 
 const name = z.string().min(1).max(100)
 
-// `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them.
+/** `fetch` rejects a URL with a user or a password, and everybody who may read the state would see them. */
+function hasLogin(text: string): boolean {
+  const url = URL.parse(text)
+  return url !== null && (url.username !== '' || url.password !== '')
+}
+
 const url = z
   .url({ protocol: /^https?$/ })
   .max(1000)
-  .refine((url) => !/^[^/]*\/\/[^/]*@/.test(url), 'the URL must not contain a user or a password')
+  .refine((url) => !hasLogin(url), 'the URL must not contain a user or a password')
 
 const job = z.strictObject({
   name,

@@ -67,6 +67,13 @@ test('work that fails releases the lock', async () => {
   assert.equal(ann.state.locks.size, 0)
 })
 
+test('work that blocks the process for the whole TTL does not count as a success', async () => {
+  await using group = await openGroup()
+  const block = async () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ttlMs)
+
+  await assert.rejects(withLock(group.replicas[0], name, block, ttlMs), /could not be renewed in time/)
+})
+
 test('a holder that is cut off is told to stop before the next one starts', async () => {
   await using group = await openGroup()
   const [ann, bob] = group.replicas

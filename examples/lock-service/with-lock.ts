@@ -14,6 +14,35 @@ export interface HeldLock {
   readonly signal: AbortSignal
 }
 
+/** This process's claim to its request in the queue, whether that request waits or holds the lock. */
+class Lease extends AbortController {
+  readonly #name: string
+  #expiresAtMs = 0
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(name: string) {
+    super()
+    this.#name = name
+    this.signal.addEventListener('abort', () => clearTimeout(this.#timer))
+  }
+
+  extend(expiresAtMs: number): void {
+    this.#expiresAtMs = expiresAtMs
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => this.#expire(), Math.max(0, expiresAtMs - performance.now()))
+  }
+
+  /** Also looks at the clock, because the timer cannot fire while the process is busy or paused. */
+  throwIfEnded(): void {
+    if (performance.now() >= this.#expiresAtMs) this.#expire()
+    this.signal.throwIfAborted()
+  }
+
+  #expire(): void {
+    this.abort(new Error(`The lock '${this.#name}' could not be renewed in time`))
+  }
+}
+
 /**
  * Waits for a lock, runs `work`, and releases the lock. Returns the result of `work`.
  *
@@ -32,14 +61,18 @@ export async function withLock<T>(
   const { token } = await group.submit.acquire({ name, owner: `node ${replica.status.self.nodeid}`, ttlMs })
 
   const ticket = { name, token }
-  const lease = new AbortController()
-  keepRenewing(replica, ticket, { ttlMs, sentAtMs }, lease).catch((error) => lease.abort(error))
+  const lease = new Lease(name)
+
+  // The TTL counts from when a request was sent, because the group may have started its timer at any moment since.
+  lease.extend(sentAtMs + ttlMs)
+  keepRenewing(replica, ticket, ttlMs, lease).catch((error) => lease.abort(error))
 
   try {
     await waitForGrant(replica, ticket, lease)
-    const result = await work({ token, signal: lease.signal })
+    lease.throwIfEnded()
 
-    lease.signal.throwIfAborted()
+    const result = await work({ token, signal: lease.signal })
+    lease.throwIfEnded()
     return result
   } finally {
     lease.abort(new Error(`The lock '${name}' was released`))
@@ -49,35 +82,22 @@ export async function withLock<T>(
   }
 }
 
-/**
- * Renews the request until the lease ends, and ends it if a renewal comes too late. The TTL counts from when a
- * request was *sent*, because the group may have started its own timer at any moment since.
- */
-async function keepRenewing(
-  replica: Locks,
-  ticket: Ticket,
-  { ttlMs, sentAtMs }: { ttlMs: number; sentAtMs: number },
-  lease: AbortController,
-): Promise<never> {
+/** Renews the request until the lease ends. */
+async function keepRenewing(replica: Locks, ticket: Ticket, ttlMs: number, lease: Lease): Promise<never> {
   const { signal } = lease
-  const expire = () => lease.abort(new Error(`The lock '${ticket.name}' could not be renewed in time`))
-  const delayUntil = (afterMs: number) => Math.max(0, sentAtMs + afterMs - performance.now())
 
   while (true) {
-    const expiry = setTimeout(expire, delayUntil(ttlMs))
+    await sleep(ttlMs / 3, null, { signal })
 
-    try {
-      await sleep(delayUntil(ttlMs / 3), null, { signal })
-      sentAtMs = performance.now()
-      await replica.with({ signal }).submit.renew({ ...ticket, ttlMs })
-    } finally {
-      clearTimeout(expiry)
-    }
+    const sentAtMs = performance.now()
+    await replica.with({ signal }).submit.renew({ ...ticket, ttlMs })
+    lease.throwIfEnded()
+    lease.extend(sentAtMs + ttlMs)
   }
 }
 
 /** Resolves once the lock is held. From then on, it still ends the lease if the request disappears. */
-function waitForGrant(replica: Locks, ticket: Ticket, lease: AbortController): Promise<void> {
+function waitForGrant(replica: Locks, ticket: Ticket, lease: Lease): Promise<void> {
   return new Promise((resolve, reject) => {
     // The first call has the current status, so no grant can be missed.
     const unsubscribe = replica.subscribe(

@@ -8,15 +8,17 @@ import type { ClusterNode } from '../node.ts'
 import { isAlive } from '../wait.ts'
 
 export class NodeRunner {
-  /** Resolves when the most recently started command has exited, to whether it succeeded. */
-  succeeded: Promise<boolean> = Promise.resolve(true)
-
   readonly #node: ClusterNode
   readonly #commandLine: readonly string[]
   readonly #folder: string
 
   /** `null` unless the command was started and has not been killed since. It may have exited by itself. */
   #child: ChildProcess | null = null
+
+  /** Resolves when the most recently started command has exited, to whether it succeeded. */
+  #succeeded: Promise<boolean> = Promise.resolve(true)
+
+  readonly #shellExits: Promise<unknown>[] = []
 
   constructor(node: ClusterNode, commandLine: readonly string[], folder: string) {
     this.#node = node
@@ -36,7 +38,7 @@ export class NodeRunner {
 
     const child = this.#spawn(this.#commandLine)
     this.#child = child
-    this.succeeded = this.#reportExit(child, 'The command')
+    this.#succeeded = this.#reportExit(child, 'The command')
   }
 
   /** Kills the command's whole process group, because wrappers such as tsx and npx start further processes. */
@@ -51,7 +53,13 @@ export class NodeRunner {
   }
 
   runShell(command: string): void {
-    void this.#reportExit(this.#spawn(['sh', '-c', command]), 'The shell command')
+    this.#shellExits.push(this.#reportExit(this.#spawn(['sh', '-c', command]), 'The shell command'))
+  }
+
+  /** Waits for everything that was started so far, and returns whether the command succeeded. */
+  async finish(): Promise<boolean> {
+    await Promise.all(this.#shellExits)
+    return this.#succeeded
   }
 
   #spawn([command = '', ...args]: readonly string[]): ChildProcess {

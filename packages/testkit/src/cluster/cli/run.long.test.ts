@@ -61,10 +61,11 @@ test('a node can be killed, restarted and inspected, and Ctrl-C leaves nothing r
 
 test('files are found from the folder of each node, and a failure on one node sets the exit code', async () => {
   const { terminal } = start('sh', '-c', 'test -f "$0" && test $(hostname) != node2', 'package.json')
-  terminal.child.stdin?.end()
+  terminal.child.stdin?.end('1 sleep 2; echo late\n')
 
   equal(await terminal.exit, [1, null])
-  match(terminal.output, 'node 1 exited with 0')
+  match(terminal.output, '1| late')
+  match(terminal.output, 'The command on node 1 exited with 0')
   match(terminal.output, 'node 2 exited with 1')
 })
 

@@ -80,7 +80,7 @@ async function runCluster(commandLine: readonly string[], folder: string): Promi
   for (const runner of runners) runner.start()
 
   const input = createInterface({ input: process.stdin }).on('line', (line) => obey(line.trim(), runners))
-  const finished = once(input, 'close').then(() => Promise.all(runners.map((runner) => runner.succeeded)))
+  const finished = once(input, 'close').then(() => Promise.all(runners.map((runner) => runner.finish())))
 
   const successes = await Promise.race([finished, interrupted.then((): boolean[] => [])])
   input.close()
