@@ -24,7 +24,7 @@
 #endif
 /* The number of commands in all groups together. */
 #ifndef COMMANDS
-#define COMMANDS 2
+#define COMMANDS 1
 #endif
 #define ALL ((1 << N) - 1)
 #define HAS(set, i) (((set) >> (i)) & 1)
