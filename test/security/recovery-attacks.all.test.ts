@@ -77,7 +77,7 @@ test("a hijacked child has no access to root's terminal, variables, groups or fi
   const runInTerminal = (command: string): Promise<string> => {
     host(1).write(
       '/opt/session',
-      `export ROOT_SECRET=1; exec 200>/root/secret 201</dev/tty
+      `export ROOT_SECRET=1; exec 200>/opt/secret 201</dev/tty
       setpriv --groups=0,4 ${command}; read -t 1 line; echo "input: <$line>"`,
     )
     // At the end of its input, `script` would type Ctrl-D. This pipe has no end.
@@ -92,7 +92,7 @@ test("a hijacked child has no access to root's terminal, variables, groups or fi
 
     const report = await run('cat /tmp/report; rm /tmp/report')
     match(report, /^uid=\d+\(quorate\) gid=\d+\(quorate\) groups=\d+\(quorate\)$/m)
-    not.match(report, /terminal|ROOT_SECRET|\/root|\/dev\/(tty|pts)/)
+    not.match(report, /terminal|ROOT_SECRET|\/root|\/opt\/secret|\/dev\/(tty|pts)/)
   }
 })
 

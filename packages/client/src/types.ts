@@ -1297,7 +1297,7 @@ export interface QuotaUse {
   readonly room: number
 }
 
-/** What a recovery from one node would do. */
+/** The expected outcome of a recovery from one node. */
 export interface RecoveryPlan {
   /** The last entry of this node's log, from which the group would continue. */
   readonly index: number

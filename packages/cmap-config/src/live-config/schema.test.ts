@@ -311,7 +311,7 @@ for (const [title, [name, field, ...pairs]] of Object.entries(conversions)) {
   })
 }
 
-/** What `5m` means for each name. */
+/** The meaning of `5m` for each name. */
 const unitsByName = {
   ttlMsMax: 300_000,
   delayPerRetryMs: 300_000,

@@ -1,4 +1,4 @@
-// What happens when a recovered group meets the group that it replaces (R5.60, R5.61).
+// Tests how a recovered group and the group that it replaces behave when they meet (R5.60, R5.61).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -39,7 +39,7 @@ export const checkRecoveryQuery = define.query({
         .readonly()
         .describe('The nodes that may have more data, or could continue the old group'),
     })
-    .meta({ title: 'RecoveryPlan', description: 'What a recovery from one node would do' }),
+    .meta({ title: 'RecoveryPlan', description: 'The expected outcome of a recovery from one node' }),
   async run({ voters }, { address, node, context }): Promise<RecoveryPlan> {
     if (address !== 'socket') throw notOnSocket()
 

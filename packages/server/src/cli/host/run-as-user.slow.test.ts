@@ -1,4 +1,4 @@
-// What a child of root gets to see, given that its user may have taken it over.
+// Tests that a child of root inherits nothing useful, because its user may have taken it over.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
