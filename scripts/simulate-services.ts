@@ -1,4 +1,4 @@
-// `npm run simulate:services`: runs services/quorate/simulation. It takes the options of `quorate-simulate`,
+// `npm run simulate:services`: runs test/service-simulation. It takes the options of `quorate-simulate`,
 // plus `--seeded-fault NAME`.
 
 import { simulateFile } from '@quorate/testkit/internal/simulation'
@@ -10,5 +10,5 @@ const hasFault = optionIndex !== -1
 const fault = hasFault ? args[optionIndex + 1] : undefined
 const remainingArgs = hasFault ? args.toSpliced(optionIndex, 2) : args
 
-const bundle = await bundleWithFault('services/quorate/simulation/simulation.ts', fault)
+const bundle = await bundleWithFault('test/service-simulation/simulation.ts', fault)
 process.exitCode = await simulateFile([bundle, ...remainingArgs])

@@ -15,6 +15,9 @@ const pause = /\b(sleep|setTimeout)\(/
 const untilStopped = /^.*(aborted|stopping|resting|closed|ended|isOver)\b(?!.*\) await sleep)/i
 const helpers = /^ *(export )?(async function|const) (until|waitUntil|eventually)\b(<\w+>| = async )?\(.*/gm
 
+/** Leaves out the simulated applications, which poll on virtual time as real ones would. */
+const testCode = /^test\/(?!service-simulation\/)|\.test(-support)?\.ts$/
+
 function findWaits(text: string): string[] {
   const polling = (text.match(loops) ?? []).filter((loop) => pause.test(loop) && !untilStopped.test(loop))
   return [...polling, ...(text.match(helpers) ?? [])].map((found) => found.trim().replace(/\n.*/s, ''))
@@ -22,7 +25,7 @@ function findWaits(text: string): string[] {
 
 test('no test has its own polling loop or helper: use waitUntil', () => {
   const paths = pathsBelow('.', '.ts').filter(
-    (path) => /^test\/|\.test(-support)?\.ts$/.test(path) && path !== 'test/support/wait-until.ts',
+    (path) => testCode.test(path) && path !== 'test/support/wait-until.ts',
   )
 
   const found = paths.flatMap((path) =>

@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { root } from '@quorate/test-support/workspace'
 import { build, type Plugin } from 'esbuild'
-import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
-import { type SourceEdit, seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
+import { plantedBugs } from '../../test/service-simulation/planted-bugs.ts'
+import { type SourceEdit, seededFaults } from '../../test/service-simulation/seeded-faults.ts'
 
 export const allFaults = { ...seededFaults, ...plantedBugs }
 

@@ -6,8 +6,8 @@ import { runSimulation } from '@quorate/testkit'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
-import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
-import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
+import { plantedBugs } from '../service-simulation/planted-bugs.ts'
+import { seededFaults } from '../service-simulation/seeded-faults.ts'
 
 /**
  * Runs a scenario and prints its error. Only a failed check, call or client assertion counts as a detection.
@@ -21,7 +21,7 @@ const scenarioScript = `
 
 for (const [name, { scenario }] of Object.entries(seededFaults)) {
   test(`the simulation detects ${name}`, async () => {
-    const file = await bundleWithFault('services/quorate/simulation/scenarios.ts', name)
+    const file = await bundleWithFault('test/service-simulation/scenarios.ts', name)
 
     const { stdout, stderr } = spawnSync(
       process.execPath,
@@ -35,7 +35,7 @@ for (const [name, { scenario }] of Object.entries(seededFaults)) {
 
 for (const [name, { report }] of Object.entries(plantedBugs)) {
   test(`random seeds detect ${name}`, async () => {
-    const file = await bundleWithFault('services/quorate/simulation/simulation.ts', name)
+    const file = await bundleWithFault('test/service-simulation/simulation.ts', name)
     match(await runSimulation(file, { seeds: 100, shrinkMs: 0 }).then(() => 'All seeds pass', String), report)
   })
 }

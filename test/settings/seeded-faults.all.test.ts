@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
 import { bundleWithChanges } from '../../scripts/simulate/faulty-bundle.ts'
-import type { SourceEdit } from '../../services/quorate/simulation/seeded-faults.ts'
+import type { SourceEdit } from '../service-simulation/seeded-faults.ts'
 import type { playSeed } from './play.ts'
 
 const section = 'packages/cmap-config/src/settings/group-section.ts'

@@ -1,4 +1,4 @@
-// services/quorate/simulation shows that leases and other clients survive a burst. These tests check the
+// test/service-simulation shows that leases and other clients survive a burst. These tests check the
 // window's own rules.
 
 import { setImmediate as turn } from 'node:timers/promises'

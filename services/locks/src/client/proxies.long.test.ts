@@ -1,5 +1,5 @@
 // Tests the client behind a proxy that rejects or delays individual requests. Failover is tested in
-// services/quorate/simulation.
+// test/service-simulation.
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'

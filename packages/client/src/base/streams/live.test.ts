@@ -1,4 +1,4 @@
-// Tests of live values that need no node. services/quorate/simulation/watch-scenarios.ts tests the rest.
+// Tests of live values that need no node. test/service-simulation/watch-scenarios.ts tests the rest.
 
 import { createServer } from 'node:http'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
