@@ -115,8 +115,9 @@ function print(total: Total, options: SeedsOptions, tookMs: number): void {
   console.log(`\nEvents that never occurred, and so were not tested: ${holes.join('; ') || 'none'}`)
   console.log(`Runs that needed an operator to continue: ${waiting.length}${formatSeedList(waiting)}`)
 
-  for (const violation of violations.slice(0, shownMax))
+  for (const violation of violations.slice(0, shownMax)) {
     console.log(`\n${describeViolation(violation, options)}`)
+  }
   console.log(
     `\n${seeds} seeds, ${steps} steps, ${violations.length} violations; ${seedsPerS} seeds/s, ${stepsPerS} steps/s, ${Math.round(tookMs / 1000)} s`,
   )

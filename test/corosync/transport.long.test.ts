@@ -220,8 +220,9 @@ test('if a sender is killed while it sends a large message, the other members de
   sender.call('stream', 1, 1000, 5_000_000).catch(() => {})
   await others[0].waitFor('some messages', (events) => largeMessages(events).length >= 3)
   await sender.kill()
-  for (const other of others)
+  for (const other of others) {
     await other.waitFor('the sender to leave', (events) => currentMemberCount(events) === 2)
+  }
 
   await others[0].call('stream', 2, 3, 2_000_000)
   for (const other of others) {

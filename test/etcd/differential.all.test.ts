@@ -65,8 +65,9 @@ test("our messages and methods have the same names, numbers and types as etcd's"
   const ours = [...walk(readEtcdProtocol())].filter(({ fullName }) => !fullName.startsWith('.grpc'))
 
   ok(ours.length > 100)
-  for (const definition of ours)
+  for (const definition of ours) {
     equal(describe(definition), theirs.get(definition.fullName), definition.fullName)
+  }
 })
 
 test('random requests show only the known kinds of differences', async () => {

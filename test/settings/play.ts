@@ -149,8 +149,9 @@ class Run {
         const value = this.#setInBackground(node, name)
         await this.expectAppliedOrKept({}, [])
 
-        if (isValid({ ...oldValues, [name]: value }))
+        if (isValid({ ...oldValues, [name]: value })) {
           assert.equal(rig.values()[name], value, `${name} is set`)
+        }
         break
       }
     }

@@ -282,8 +282,9 @@ test('a number is used exactly as given, or is rejected', async () => {
 
   const isExact = (value: number, field: string): boolean => {
     if (field === 'input') return stage.received.includes(value)
-    if (!clientSideDurations.includes(field))
+    if (!clientSideDurations.includes(field)) {
       return !isSenseless(value, field) && stage.received.includes(value)
+    }
     if (overflows.splice(0).length > 0) return false
     return value >= 2 ** 53 ? mayBeEndless.includes(field) : !isSenseless(Math.ceil(value), field)
   }

@@ -44,8 +44,9 @@ class Daemon {
 
     const frame = decodeFrame(bytes)
     if (frame?.type === 'whole') this.accepted.push(Buffer.from(frame.bytes).toString())
-    if (frame?.type === 'pack')
+    if (frame?.type === 'pack') {
       this.accepted.push(frame.messages.map((bytes) => Buffer.from(bytes)).join('+'))
+    }
     if (frame?.type === 'fragment') {
       this.fragments.push(frame)
       const { number, index, count, part } = frame
@@ -503,8 +504,9 @@ class Group {
 
   #compareViews(): void {
     const delivered = this.#members.map((member) => member.views.at(-1))
-    for (const messages of delivered)
+    for (const messages of delivered) {
       if (messages !== undefined && delivered[0] !== undefined) equal(messages, delivered[0])
+    }
     this.viewsCompared++
   }
 

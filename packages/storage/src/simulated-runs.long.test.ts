@@ -66,8 +66,9 @@ const simulateWrites = (seed: number): StorageWrite[] =>
 
 /** Not all runs archive a state, and their seeds change whenever the simulator does. */
 function findArchivingSeed(): number {
-  for (let seed = 1; seed <= 200; seed++)
+  for (let seed = 1; seed <= 200; seed++) {
     if (simulateWrites(seed).some((write) => 'archive' in write)) return seed
+  }
   throw new Error('None of 200 simulated runs archives a state')
 }
 

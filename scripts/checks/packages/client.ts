@@ -51,8 +51,9 @@ function collectDependencies(folder: string, found = new Map<string, string>()):
 
   // pnpm puts the dependencies of an installed package beside it.
   const modules = /^.*\/node_modules(?=\/)/.exec(folder)?.[0] ?? join(folder, 'node_modules')
-  for (const dependency of Object.keys(dependencies))
+  for (const dependency of Object.keys(dependencies)) {
     collectDependencies(realpathSync(join(modules, dependency)), found)
+  }
 
   return found
 }

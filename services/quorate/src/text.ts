@@ -28,8 +28,9 @@ export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array>
     return await (file === '-' ? io.input() : readFile(file))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EISDIR')
+    if (code === 'EISDIR') {
       throw new CliError(exitCodes.failure, `${resolve(file)} is a directory. Name a file`)
+    }
     if (code === 'ENOENT') throw new CliError(exitCodes.failure, `There is no file ${resolve(file)}`)
     throw error
   }

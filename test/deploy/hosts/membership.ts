@@ -143,8 +143,9 @@ test('`init` and `join` reject a host with another configuration, other data, or
     ['/var/lib/quorate/storage', /data of another group/],
   ] as const) {
     host(4).write(path, 'mine')
-    for (const attempt of [command, 'quorate cluster init'])
+    for (const attempt of [command, 'quorate cluster init']) {
       match((await host(4).exec(attempt)).stderr, rejection)
+    }
     is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
   }
 

@@ -79,8 +79,9 @@ export async function setSecondNetwork(id: number, state: 'up' | 'down'): Promis
     is((await cluster.node(from).exec('ip', args, { cwd: '/' })).stderr, '')
   }
 
-  for (const other of [1, 2, 3, 4])
+  for (const other of [1, 2, 3, 4]) {
     if (other !== id) await Promise.all([setNeighbour(id, other), setNeighbour(other, id)])
+  }
 }
 
 /** Installs pcs on these hosts, and lets host 1 manage them. */

@@ -84,8 +84,9 @@ function encodeObject(value: object, wrap: Wrap, path: unknown[]): unknown {
     const encodePair = (pair: unknown[], index: number) => pair.map((child) => encodeChild(child, index))
     return wrap('map', Array.from(value as Map<unknown, unknown>, encodePair))
   }
-  if (type !== 'Object' || isClassInstance(value))
+  if (type !== 'Object' || isClassInstance(value)) {
     throw unsupportedError(value.constructor?.name || type, path)
+  }
 
   const keys = Object.keys(value)
   const json = mapFields(value, keys, encodeChild)

@@ -323,8 +323,9 @@ function recordSnapshotSteps(ensemble: Ensemble, id: number): boolean[] {
   engine.step = (input, nowMs) => {
     const outputs = step(input, nowMs)
     const completesSnapshot = input.type === 'compact' || outputs.some(({ type }) => type === 'restore')
-    if (completesSnapshot)
+    if (completesSnapshot) {
       steps.push(outputs.some((output) => output.type === 'persist' && output.snapshot !== null))
+    }
     return outputs
   }
 

@@ -119,8 +119,9 @@ test('every single flipped bit after the magic bytes is detected', () => {
 test('an unknown version and an unknown kind are reported as such, not as damage', () => {
   assert.is(classifyFault(repairChecksum(encodeSample('ack').with(versionOffset, 2))), 'version')
   // The known kinds are 1 to 16.
-  for (const kind of [0, 17, 255])
+  for (const kind of [0, 17, 255]) {
     assert.is(classifyFault(repairChecksum(encodeSample('ack').with(kindOffset, kind))), 'kind')
+  }
 })
 
 test('a header without incarnation, or with numbers above 53 bits, is damaged', () => {
@@ -129,8 +130,9 @@ test('a header without incarnation, or with numbers above 53 bits, is damaged', 
   assert.is(classifyFault(repairChecksum(withoutIncarnation)), 'damaged')
 
   // Both numbers are big-endian and have 64 bits, so a 1 in the first byte adds 2 ** 56.
-  for (const offset of [groupOffset, incarnationOffset])
+  for (const offset of [groupOffset, incarnationOffset]) {
     assert.is(classifyFault(repairChecksum(encodeSample('ack').with(offset, 1))), 'damaged')
+  }
 })
 
 test('additional fields at the end of PREPARE, PROMISE and REFUSE are ignored', () => {
@@ -311,8 +313,9 @@ test('decoding mutated messages never throws, and takes a bounded amount of memo
   }
 
   // The mutations must reach every outcome of the decoder.
-  for (const [outcome, count] of Object.entries(counts))
+  for (const [outcome, count] of Object.entries(counts)) {
     assert.ok(count > runs / 1000, `${outcome}: ${count}`)
+  }
 })
 
 test.run()

@@ -17,8 +17,9 @@ test('a new line gets the same line ending as the existing lines', () => {
 test('after any edit, the field shows what was typed', () => {
   // The loop extends its own list, which yields every string of up to four of these characters.
   const samples = ['']
-  for (const text of samples)
+  for (const text of samples) {
     if (text.length < 4) samples.push(...['a', '\r', '\n'].map((char) => text + char))
+  }
 
   for (const text of samples) {
     for (const typed of samples.map(withLineFeeds)) is(withLineFeeds(applyEdit(text, typed)), typed)

@@ -157,8 +157,9 @@ export class DevGroup<M extends Machine> {
 
     const groupVersion = this.nodes[0]?.replica.version
     if (service !== undefined && groupVersion) checkSupportsVersion(service.machine, groupVersion)
-    if (this.#running.has(nodeid))
+    if (this.#running.has(nodeid)) {
       throw new RangeError(`Node ${nodeid} still runs. Call crash(${nodeid}) first`)
+    }
 
     const transport = this.network.node(nodeid)
     const disk = this.#disks.get(nodeid)

@@ -61,8 +61,9 @@ async function assertContinues(
     equal(await first.read(appliedWords), restoredWords)
 
     await note(replicas, 'b', 5)
-    for (const replica of replicas)
+    for (const replica of replicas) {
       equal(await replica.read(appliedWords), [...restoredWords, ...words('b', 5)])
+    }
   })
 
   await folder.runGroup(suffix, options, async (replicas) => {

@@ -18,8 +18,9 @@ const names = ['w', 'x', 'y']
 function randomWant(random: Random, lock: string): Want {
   // Most requests for `w` use it as a semaphore with 2 permits. Others say that it has 3 permits, or ask for
   // an ordinary lock. While `w` is in use, requests that contradict this use must be rejected.
-  if (lock === 'w' && random.below(10) > 0)
+  if (lock === 'w' && random.below(10) > 0) {
     return permits(lock, 1 + random.below(2), random.pick([2, 2, 2, 3]))
+  }
   return random.below(3) === 0 ? shared(lock) : exclusive(lock)
 }
 

@@ -179,8 +179,9 @@ export async function applyChanges(
     }
   } finally {
     io.progress?.('')
-    if (confirmed < changes.length)
+    if (confirmed < changes.length) {
       io.problem(`Only ${confirmed} of ${changes.length} changes were confirmed`)
+    }
   }
 }
 

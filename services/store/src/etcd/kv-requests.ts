@@ -123,8 +123,9 @@ function parseTransaction(
     request_delete_range,
     request_put,
   }: RequestOp): TransactionStep => {
-    if (request_txn)
+    if (request_txn) {
       return { type: 'transaction', ...parseTransaction(request_txn, listLengthMax - longestList, total) }
+    }
     if (request_range) return parseRange(request_range)
     if (request_delete_range) return parseDelete(request_delete_range)
     if (request_put) return parsePut(request_put)

@@ -58,8 +58,9 @@ test('messages with all three length encodings arrive in both directions', async
 
   for (const message of messages) connection.client.send(message)
 
-  for (const message of messages)
+  for (const message of messages) {
     is((await connection.next()) === message, true, `${message.length} characters`)
+  }
 })
 
 test('fragments may split a character, and have control frames between them', async () => {
@@ -241,8 +242,9 @@ for (const status of [403, 502]) {
     performance.now = () => now.call(performance) + minutes * 61_000
 
     try {
-      for (const response of await Promise.all([query(), query(), query()]))
+      for (const response of await Promise.all([query(), query(), query()])) {
         equal(response.body, { result: 1 })
+      }
       is(warnings.length, status === 502 ? 0 : 1)
 
       await queryEveryMinute(() => warnings.length > 0)

@@ -151,8 +151,9 @@ export class Reader {
     const length = this.readLength()
     const start = this.#advance(length)
 
-    if (length <= cachedStringLengthMax && encoding === 'utf8')
+    if (length <= cachedStringLengthMax && encoding === 'utf8') {
       return internString(this.#bytes, start, length)
+    }
     return this.#bytes.toString(encoding, start, start + length)
   }
 

@@ -89,8 +89,9 @@ export class Walk {
     if (depth > depthMax) this.#throwUnserializable()
 
     if (Array.isArray(value)) return this.#visitArray(value, depth)
-    if (Object.getPrototypeOf(value) === Object.prototype)
+    if (Object.getPrototypeOf(value) === Object.prototype) {
       return this.#visitProperties(tag.object, value, depth)
+    }
     if (isMap(value)) return this.#visitMap(value, depth)
     if (isSet(value)) return this.#visitSet(value, depth)
     if (isBytes(value)) return this.#visitByteArray(value)

@@ -93,8 +93,9 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Offers to perform `run`, `print` and `copy`, one of each at a time. */
   offerAll(...nodeids: number[]): void {
     const oneAtATime = { concurrency: 1, attemptsIfLost: 3 }
-    for (const nodeid of nodeids)
+    for (const nodeid of nodeids) {
       this.#offer(nodeid, { run: oneAtATime, print: oneAtATime, copy: oneAtATime })
+    }
   }
 
   #offer(nodeid: number, effects: Offer['effects'], labels: readonly string[] = []): void {

@@ -79,8 +79,9 @@ test('a snapshot that arrives in chunks is restored once it is complete', () => 
     const restored = new ReplicatedState(machine)
     const decoder = new ChunkDecoder()
 
-    for (let offset = 0; offset < snapshot.length; offset += chunkBytes)
+    for (let offset = 0; offset < snapshot.length; offset += chunkBytes) {
       decoder.add(snapshot.slice(offset, offset + chunkBytes))
+    }
     assert.equal([restored.index, restored.state.items], [0, []])
 
     restored.restoreFrom(decoder)

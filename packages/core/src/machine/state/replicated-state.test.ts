@@ -204,8 +204,9 @@ test('revisions increase with every command, even across a snapshot', () => {
   replicated.apply(1, view({ participants: [process(1)] }), own)
   replicated.apply(2, commands([false, true, false].map((mayFail) => ['look', mayFail])), own)
   restored.restore(replicated.snapshot())
-  for (const replica of [replicated, restored])
+  for (const replica of [replicated, restored]) {
     replica.apply(3, commands([['look', false]], { first: 4 }), own)
+  }
 
   const { seen } = replicated.state
   assert.equal(

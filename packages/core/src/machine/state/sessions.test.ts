@@ -99,8 +99,9 @@ test('a session and a naive model apply the same commands for random proposals',
         naive.propose(first, count, lowest),
         Array.from({ length: to - from }, (_, offset) => from + offset),
       )
-      for (let number = session.lowest; number < session.next; number++)
+      for (let number = session.lowest; number < session.next; number++) {
         assert.is(session.responseTo(number), number)
+      }
     }
   }
 })

@@ -213,8 +213,9 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
 
   const restored = new ReplicatedState(machine)
   restored.restore(replicated.snapshot())
-  for (const index of [4, 5])
+  for (const index of [4, 5]) {
     for (const replica of [replicated, restored]) replica.apply(index, tick(2000), one)
+  }
   assert.equal([replicated.state.fired, replicated.nextTimerMs], [[1, 2, 3, 4, 5], null])
   assert.is(restored.digest(), replicated.digest())
 })

@@ -28,8 +28,9 @@ const encodeTable = (table: TableTree): Uint8Array => joined(new ChunkEncoder(ta
 
 function decodeTable(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
   const decoder = new ChunkDecoder()
-  for (let offset = 0; offset < bytes.length; offset += chunkBytes)
+  for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
     decoder.add(bytes.subarray(offset, offset + chunkBytes))
+  }
   return decoder.finish() as TableTree
 }
 
@@ -331,8 +332,9 @@ unlessSample(test)(
         assert.not(known.has(hash(changed)), `${label} has the same hash as ${known.get(hash(changed))}`)
 
         known.set(hash(changed), label)
-        for (const [baseKey, baseValue] of base)
+        for (const [baseKey, baseValue] of base) {
           if (changed.get(baseKey) !== baseValue) changed.set(baseKey, baseValue)
+        }
         for (const added of [`${key}'`, `${key}"`]) changed.delete(added)
         assert.is(hash(changed), hash(table), `${label}, then undone`)
       }

@@ -122,8 +122,9 @@ testRule(
     while (ensemble.now < 120_000) {
       ensemble.pass(50)
       if (!ensemble.actor(2).state.active) stalledMs += 50
-      for (const { dueMs, to, message } of delayed)
+      for (const { dueMs, to, message } of delayed) {
         if (dueMs === ensemble.now) ensemble.inject(to, 3, message)
+      }
     }
 
     assert.ok(stalledMs < 2000, `stalled for ${stalledMs} ms`)

@@ -89,8 +89,9 @@ for (const tooOld of [1, 3, 4]) {
     assert.ok(
       notices.some((notice) => JSON.stringify(notice) === JSON.stringify({ notice: 'obstacle', obstacle })),
     )
-    for (const id of [1, 2, 3].filter((nodeid) => nodeid !== tooOld))
+    for (const id of [1, 2, 3].filter((nodeid) => nodeid !== tooOld)) {
       assert.ok(ensemble.actor(id).state.active)
+    }
 
     const transcript = ensemble.takeTranscript()
     assert.is(transcript.filter((line) => line.includes('prepare')).length, 1)

@@ -151,8 +151,9 @@ test('a full port closes unauthenticated connections, starting with the host tha
   const known = await requestKeepAlive(await shakeHands(await server.connect('127.0.0.3')), '/admit')
   const probe = await requestKeepAlive(await server.connect(), '/')
   const flood: Socket[] = []
-  for (let count = 0; count < 3; count++)
+  for (let count = 0; count < 3; count++) {
     flood.push(await requestKeepAlive(await server.connect('127.0.0.3'), '/'))
+  }
 
   const closed = untilClosed(flood[0] as Socket)
   is(await request(await server.connect('127.0.0.4')), 'plain')

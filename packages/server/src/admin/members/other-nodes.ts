@@ -70,8 +70,9 @@ function describeRemainingRisk({ nodeid, verdict, evidence }: Probe, endpoint: E
   }
 
   const sentences = [`node ${nodeid} could not be asked whether it has a majority (${evidence})`]
-  if (!endpoint.isSecure)
+  if (!endpoint.isSecure) {
     sentences.push('Without TLS, a running node usually accepts no requests from other hosts')
+  }
   sentences.push('Make sure that it is off')
   return sentences.join('. ')
 }

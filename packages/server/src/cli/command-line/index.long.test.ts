@@ -150,8 +150,9 @@ test('environment variables supply omitted options', async () => {
     insecure: true,
   })
   equal(await parseOptions({ QUORATE_TLS_KEY: 'a' }, '--tls-key', 'b'), { tlsKey: 'b' })
-  for (const falseValue of ['false', '0', 'no', ''])
+  for (const falseValue of ['false', '0', 'no', '']) {
     equal(await parseOptions({ QUORATE_INSECURE: falseValue }), {})
+  }
   equal(await parseOptions({ QUORATE_TLS_KEY: '' }), {})
 })
 

@@ -142,8 +142,9 @@ test('a service can back itself up, and its advice without a majority mentions o
   ok(outputs.filter((output) => output.includes('majority')).length > 5)
 
   // No advice may mention query parameters, HTTP headers, the replica's API or the `quorate` CLI.
-  for (const output of outputs)
+  for (const output of outputs) {
     not.match(output, /\?\w+=|Idempotency-Key|Authorization|replica\.\w|quorate /, output)
+  }
 })
 
 test('check fails for each build that could not take over the data', async () => {

@@ -77,8 +77,9 @@ test('a user gets only the events that userEvents selects, and none without it',
     for (const received of await replay(group.url(1), 'ann', position)) equal(received, expected)
 
     // The filter does not apply to the group's own identities.
-    for (const received of await replay(group.url(1), token, position))
+    for (const received of await replay(group.url(1), token, position)) {
       is(received, 'user:bob user:ann truthy end')
+    }
   }
 })
 

@@ -49,14 +49,16 @@ export class CatchUpCensus {
 
   onProgress(): void {
     this.#transferStartView ??= this.#latestView
-    if (this.#transferStartView !== this.#latestView)
+    if (this.#transferStartView !== this.#latestView) {
       this.#statistics.count('catch-up continued in a later view')
+    }
   }
 
   onAdopted(): void {
     const wasJoiner = this.#viewCount > 0
-    if (wasJoiner)
+    if (wasJoiner) {
       this.#statistics.count(this.#hasUsedSnapshot ? 'joined by a snapshot' : 'joined by entries')
+    }
 
     if (this.#hasQueuedProposals) this.#statistics.count('joined with queued proposals')
     if (this.#viewCount > 1) this.#statistics.count('catch-up through several views')

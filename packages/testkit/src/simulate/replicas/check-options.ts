@@ -37,8 +37,9 @@ const knownOptions = [
 
 /** @throws {QuorateError} `BadOption` with a message that names the first invalid option */
 export function checkOptions(machine: unknown, options: AnySimulateOptions): void {
-  if (!isMachine(machine))
+  if (!isMachine(machine)) {
     throwBadOption('the first argument must be a machine, as `defineMachine` returns it')
+  }
   if (!isObject(options)) throwBadOption('options are missing; give at least a client')
 
   checkKeys(options, knownOptions, 'option ')

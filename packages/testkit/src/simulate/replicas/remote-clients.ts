@@ -91,8 +91,9 @@ export class RemoteClients {
     const client = random.pick(clientIds)
 
     let pending = this.#pendingByClient.get(client)
-    if (pending === undefined || random.oneIn(abandonCommandOneIn))
+    if (pending === undefined || random.oneIn(abandonCommandOneIn)) {
       pending = this.#startCommand(client, replica)
+    }
 
     const command = random.oneIn(staleCopyOneIn) ? random.pick(this.#allCommands) : pending
     const isResponseLost = random.oneIn(lostResponseOneIn)

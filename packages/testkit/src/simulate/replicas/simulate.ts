@@ -186,8 +186,9 @@ function playAllSeeds(machine: Machine, options: AnySimulateOptions): Simulation
     }
   }
 
-  if (lastUpgradeRun !== undefined && !hasCompletedUpgrade)
+  if (lastUpgradeRun !== undefined && !hasCompletedUpgrade) {
     throw untestedUpgradeError(machine, lastUpgradeRun)
+  }
 
   const { steps, events, commands, neverRan } = totals
   return { seeds, steps, events, commands, neverSucceeds, neverRan }

@@ -296,8 +296,9 @@ export class TimePhase {
     let outcome: string | undefined
     replica.submit('lease', [{ input: { key, ttlMs } }], (response) => {
       outcome = response.type
-      if (response.type === 'result')
+      if (response.type === 'result') {
         this.#checkTimeOfDay(response.result as number, submittedMs, clock.trueWallMs())
+      }
     })
     replica.settle()
 

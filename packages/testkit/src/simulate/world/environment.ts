@@ -136,8 +136,9 @@ function classifyEvent(event: TransportEvent): WorldEventKind {
 }
 
 function describeDirectEvent(event: DirectEvent): string {
-  if (event.type === 'direct')
+  if (event.type === 'direct') {
     return `direct message of ${event.bytes.length} bytes from node ${event.from.nodeid}`
+  }
   return `connected to nodes [${event.members.map(({ nodeid }) => nodeid)}]`
 }
 

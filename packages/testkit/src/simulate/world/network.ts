@@ -160,8 +160,9 @@ export class Network {
     const roll = random.below(100)
 
     if (isCalm || roll < allReachablePercent) return reachable
-    if (roll < allReachablePercent + oldRingPercent)
+    if (roll < allReachablePercent + oldRingPercent) {
       return reachable.filter(({ ring }) => ring === initiator.ring)
+    }
     return reachable.filter((daemon) => daemon === initiator || random.oneIn(2))
   }
 

@@ -61,8 +61,9 @@ export const jobCommands = {
       return submit.put(input).catch((error) => {
         // The machine's message names every job in the cycle, and some may be outside the caller's scope.
         const isCycle = error instanceof Rejection && error.code === 'cycle'
-        if (isCycle && identity.prefixes !== null)
+        if (isCycle && identity.prefixes !== null) {
           throw new Rejection('cycle', `'${name}' would run after itself`)
+        }
         throw error
       })
     },

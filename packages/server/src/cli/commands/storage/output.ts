@@ -177,8 +177,9 @@ function formatGroupRows({ group, replacedAtMs }: StorageRecord): string[][] {
     ['origin', `${group.origin}`],
     ['recovered', group.startedMs === 0 ? 'never' : formatTime(group.startedMs)],
   ]
-  if (replacedAtMs !== null)
+  if (replacedAtMs !== null) {
     rows.push(['replaced', `by a group that was recovered at ${formatTime(replacedAtMs)}`])
+  }
   return rows
 }
 

@@ -68,8 +68,9 @@ export class Ballots {
   }
 
   onStep({ nodeid, before, state, outputs }: Step): void {
-    if (before.promised !== state.promised)
+    if (before.promised !== state.promised) {
       checkNotDecreased(nodeid, 'promised', before.promised, state.promised)
+    }
 
     if (before.epoch !== state.epoch.ballot) {
       const hasArchived = outputs.some(({ type }) => type === 'archive')

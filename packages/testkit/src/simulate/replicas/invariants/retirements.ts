@@ -20,8 +20,9 @@ export class Retirements {
   readonly #retiredStores = new Set<StoreId>()
 
   onStart(state: State): void {
-    if (this.#retiredStores.has(state.storeId))
+    if (this.#retiredStores.has(state.storeId)) {
       this.#byProcess.set(state, { commit: state.commit, token: null })
+    }
   }
 
   onStep(step: Step): void {
