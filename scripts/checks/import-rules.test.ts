@@ -1,4 +1,5 @@
-// Tests biome.json's rules for imports and globals: the linter must report every violation, and nothing else.
+// Tests biome.json's rules for imports, globals and braces: the linter must report every violation, and
+// nothing else.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -73,6 +74,16 @@ const violations: Readonly<Record<string, readonly Probe[]>> = {
     ['services/locks/src/probe.ts', "import '@quorate/testkit'"],
     ['services/store/src/probe.ts', "import '@quorate/testkit'"],
   ],
+  plugin: [
+    ['test/probe.ts', 'if (a)\n  b()'],
+    ['test/probe.ts', 'if (a)\n  b()\nelse c()'],
+    ['test/probe.ts', 'if (a) b()\nelse\n  c()'],
+    ['test/probe.ts', 'if (a) b()\nelse if (c)\n  d()'],
+    ['test/probe.ts', 'for (;;)\n  a()'],
+    ['test/probe.ts', 'for (const a in b)\n  c(a)'],
+    ['test/probe.ts', 'for (const a of b)\n  c(a)'],
+    ['test/probe.ts', 'while (a)\n  b()'],
+  ],
 }
 
 const allowed: readonly Probe[] = [
@@ -96,6 +107,8 @@ const allowed: readonly Probe[] = [
   [protocol, 'export const x: number = Math.floor(2.5)'],
   [protocol, "import '../state.ts'"],
   [`${core}/protocol/round/probe.test.ts`, "import 'node:assert'\nexport const x: number = Math.random()"],
+  ['test/probe.ts', 'if (a) b()\nelse if (c) d()\n// A comment.\nelse e()'],
+  ['test/probe.ts', 'for (const a of b) if (a) c()'],
 ]
 
 /** Writes a probe into a separate file, because the linter's reports name only files. Returns the path. */
@@ -109,7 +122,9 @@ function writeProbe(folder: string, [path, line]: Probe, index: number): string 
 /** Lints `probes` with the workspace's configuration. Returns the rules that each of them breaks. */
 function lintProbes(probes: readonly Probe[]): string[][] {
   const folder = temporaryFolder('import-rules')
-  cpSync(join(root, 'biome.json'), join(folder, 'biome.json'))
+  for (const path of ['biome.json', 'scripts/checks/braces.grit']) {
+    cpSync(join(root, path), join(folder, path))
+  }
   for (const path of ['.', ...packageFolders]) {
     const manifest = join(path, 'package.json')
     cpSync(join(root, manifest), join(folder, manifest), { recursive: true })
@@ -123,7 +138,7 @@ function lintProbes(probes: readonly Probe[]): string[][] {
 
   const flags = ['--vcs-enabled=false', '--reporter=github', '--max-diagnostics=none']
   const { stdout } = spawnSync(tool('biome'), ['lint', ...flags, '.'], { cwd: folder, encoding: 'utf8' })
-  const diagnostics = [...stdout.matchAll(/title=lint\/([^,]+),file=([^,]+),/g)]
+  const diagnostics = [...stdout.matchAll(/title=(?:lint\/)?([^,]+),file=([^,]+),/g)]
   return paths.map((path) =>
     diagnostics
       .filter(([, , file]) => file?.endsWith(`/${path}`) || file === path)
