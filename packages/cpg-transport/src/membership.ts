@@ -100,10 +100,28 @@ export class Membership {
 
   /** Connects to the daemon, without joining a group yet. */
   static async open(options: MembershipOptions, listener: MembershipListener): Promise<Membership> {
-    // The daemon reports the current ring only once, possibly before the `Membership` is constructed, so ring
-    // changes are buffered until the real handlers are in place.
+    // The connections need their handlers before the `Membership` exists. Until it is ready, only ring changes
+    // are kept, because the daemon reports the current ring only once.
+    let ready: Membership | undefined
     const earlyRingChanges: CpgTotemConfchg[] = []
-    const handlers: CpgHandlers & QuorumHandlers = { totemConfchg: (change) => earlyRingChanges.push(change) }
+    const handlers: Readonly<CpgHandlers & QuorumHandlers> = {
+      totemConfchg: (change) => {
+        if (ready) ready.#handleRingChange(change)
+        else earlyRingChanges.push(change)
+      },
+      confchg: (change) => {
+        if (ready) ready.#handleGroupChange(change)
+      },
+      quorum: (notification) => {
+        if (ready) ready.#emit(ready.#views.quorumReported(notification))
+      },
+      deliver: (message) => {
+        if (ready) ready.#handleMessage(message)
+      },
+      down: (error) => {
+        if (ready) ready.#fail(error)
+      },
+    }
 
     const consumers = await ConsumerMonitor.open()
     const cpg = await Cpg.open(handlers, options).catch((error) => closeAndThrow(error, consumers))
@@ -113,7 +131,7 @@ export class Membership {
     const membership = new Membership({ cpg, quorum, consumers }, options, listener)
     await membership.#openDirectChannel(options)
 
-    membership.#installHandlers(handlers)
+    ready = membership
     for (const change of earlyRingChanges) membership.#handleRingChange(change)
     return membership
   }
@@ -172,17 +190,6 @@ export class Membership {
       announce: (announcement) => this.#sender.multicast([encodeAnnouncement(announcement)]),
     })
     await this.#direct.listen(readLinkAddresses(this.#self.nodeid), directPort)
-  }
-
-  /**
-   * Modifies the object that `Cpg` and `Quorum` already hold, in which they look up a handler for each event.
-   */
-  #installHandlers(handlers: CpgHandlers & QuorumHandlers): void {
-    handlers.totemConfchg = (change) => this.#handleRingChange(change)
-    handlers.confchg = (change) => this.#handleGroupChange(change)
-    handlers.quorum = (notification) => this.#emit(this.#views.quorumReported(notification))
-    handlers.deliver = (message) => this.#handleMessage(message)
-    handlers.down = (error) => this.#fail(error)
   }
 
   #handleRingChange(change: CpgTotemConfchg): void {
