@@ -166,7 +166,9 @@ export class ServiceNode<M extends Machine = Machine> {
    * @throws {QuorateError} the same errors as `replica.state`
    */
   get state(): StateOf<M> {
-    return this.waits.state
+    // The function of a watch or a long poll may use this getter instead of its argument.
+    this.waits.dependOnWholeState()
+    return this.replica.state
   }
 
   /** The group as this node sees it: the result of the query `status`, without the names of effects. */

@@ -6,7 +6,7 @@
 
 import { getHeapStatistics } from 'node:v8'
 import type { Replica } from '@quorate/core'
-import { Readers, recordReads } from '@quorate/core/internal'
+import { Readers, type ReadSet, recordReads } from '@quorate/core/internal'
 
 /**
  * A one-shot subscription to a change. Its getters first catch up with the replica, so they are never stale.
@@ -58,8 +58,8 @@ export class Waits<State = unknown> {
    */
   #subscription: { baseline: Baseline; readonly stop: () => void } | null = null
 
-  /** True if `state` was read since the last `track` started. */
-  #hasReadState = false
+  /** The read set of the function that `track` is running; `null` outside of `track`. */
+  #runningReads: ReadSet | null = null
 
   constructor(replica: Replica) {
     this.#replica = replica
@@ -68,15 +68,6 @@ export class Waits<State = unknown> {
   /** Identifies the log and the machine's version. An index is only meaningful within its epoch. */
   get epoch(): string {
     return `${this.#replica.history.id}.${this.#replica.version}`
-  }
-
-  /**
-   * The local state. Reads through this getter cannot be tracked in detail, so if a function passed to
-   * `track` uses it instead of its argument, every change wakes that wait.
-   */
-  get state(): State {
-    this.#hasReadState = true
-    return this.#replica.state as State
   }
 
   /**
@@ -89,13 +80,19 @@ export class Waits<State = unknown> {
     read: (state: State) => Result,
     wake: () => void,
   ): { readonly result: Result; readonly wait: Wait } {
-    this.#hasReadState = false
-    const { result, reads } = recordReads(this.#replica.state as State, read)
-    if (this.#hasReadState) reads.fields.add(wholeState)
+    const { result, reads } = this.#recordReads(read)
 
     const waiter = this.#createWaiter(wake)
     this.#readers.add(waiter, reads)
     return { result, wait: this.#toWait(waiter) }
+  }
+
+  /**
+   * Makes every change wake the wait whose `read` is running. Call it when that function gets the state in
+   * another way than as its argument, because such reads cannot be tracked. Does nothing outside of `track`.
+   */
+  dependOnWholeState(): void {
+    this.#runningReads?.fields.add(wholeState)
   }
 
   /** Waits until the machine emits an event. `wake` is as in `track`. */
@@ -103,6 +100,16 @@ export class Waits<State = unknown> {
     const waiter = this.#createWaiter(wake)
     this.#eventWaiters.add(waiter)
     return this.#toWait(waiter)
+  }
+
+  #recordReads<Result>(read: (state: State) => Result): { readonly result: Result; readonly reads: ReadSet } {
+    const outerReads = this.#runningReads
+    this.#runningReads = { fields: new Set(), ranges: [] }
+    try {
+      return recordReads(this.#replica.state as State, read, this.#runningReads)
+    } finally {
+      this.#runningReads = outerReads
+    }
   }
 
   #createWaiter(wake: () => void): Waiter {

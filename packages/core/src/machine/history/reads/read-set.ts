@@ -53,13 +53,14 @@ export function hasFields(state: unknown): state is Fields {
 /**
  * Calls `read` on a frozen state, and returns its result and its read set. The result must not hold on to the
  * state's stand-in or to a table.
+ *
+ * @param reads the read set to add to. Default: a new one
  */
 export function recordReads<State, Result>(
   state: State,
   read: (state: State) => Result,
+  reads: ReadSet = { fields: new Set(), ranges: [] },
 ): { readonly result: Result; readonly reads: ReadSet } {
-  const reads: ReadSet = { fields: new Set(), ranges: [] }
-
   if (!hasFields(state)) {
     reads.fields.add(null)
     return { result: read(state), reads }
