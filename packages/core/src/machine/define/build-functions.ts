@@ -7,8 +7,14 @@ import { badOption } from '../../errors.ts'
 import { forbidReturnedState } from '../determinism/returned-state.ts'
 import { buildEffectFunctions } from '../effects/definitions.ts'
 import { isReserved } from '../effects/effects.ts'
-import type { MachineFunctions, ReducerFunction } from '../run/machine-functions.ts'
+import {
+  type MachineFunctions,
+  type ReducerFunction,
+  type UserFunction,
+  withPublicContext,
+} from '../run/machine-functions.ts'
 import type { Machine } from './machine.ts'
+import type { Context } from './reducer-context.ts'
 import { forbidUndeclaredCodes } from './rejections.ts'
 import { addSettings, findSettings, withoutSettings } from './settings/settings.ts'
 
@@ -24,6 +30,8 @@ interface UncheckedDefinition {
   readonly onSettings?: unknown
   readonly migrate?: unknown
 }
+
+type UserMigrate = (oldState: unknown, ctx: Context) => unknown
 
 /** Commands become methods of `replica.submit`, and JavaScript would call these methods implicitly. */
 const implicitMethodNames = ['then', 'toJSON']
@@ -62,8 +70,9 @@ export function buildFunctions(
     timers: wrapReducers(timers),
     ...buildEffectFunctions(effects),
     initial,
-    onMembership: onMembership === undefined ? [] : [onMembership],
-    migrate,
+    onMembership: onMembership === undefined ? [] : [withPublicContext(onMembership as UserFunction)],
+    migrate: wrapMigrate(migrate as UserMigrate | undefined),
+    declaredMigrate: migrate,
   } as unknown as MachineFunctions
 
   return addSettingsSupport(functions, settings, definition)
@@ -91,7 +100,9 @@ function addSettingsSupport(
       `the settings of machine '${name}' would replace the field 'settings' of its previous state. Add a migrate that moves this data`,
     )
   }
-  return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
+
+  const hook = onSettings === undefined ? undefined : withPublicContext(onSettings as UserFunction)
+  return addSettings(functions, settings, hook)
 }
 
 function wrapReducers(
@@ -100,9 +111,15 @@ function wrapReducers(
 ): ReadonlyMap<string, ReducerFunction> {
   const wrapped = new Map<string, ReducerFunction>()
   for (const [name, reducer] of Object.entries(reducers)) {
-    wrapped.set(name, forbidUndeclaredCodes(name, forbidReturnedState(name, reducer), rejections))
+    const checked = forbidUndeclaredCodes(name, forbidReturnedState(name, reducer), rejections)
+    wrapped.set(name, withPublicContext(checked))
   }
   return wrapped
+}
+
+function wrapMigrate(migrate: UserMigrate | undefined): MachineFunctions['migrate'] {
+  if (migrate === undefined) return undefined
+  return (oldState, context) => migrate(oldState, context.publicContext)
 }
 
 function checkReducersAndTimers(reducers: object, timers: object): void {

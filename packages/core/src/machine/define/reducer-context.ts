@@ -1,5 +1,5 @@
 // The public types of `ctx`, through which a machine's functions reach everything beyond their state and
-// input. The implementation is `EntryContext` in ../run/context.ts.
+// input. The implementation is `PublicContext` in ../run/public-context.ts.
 
 import type { Index } from '../../model/entry.ts'
 import type { Process } from '../../model/identity.ts'

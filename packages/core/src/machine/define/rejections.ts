@@ -5,7 +5,7 @@
 import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
 import { badOption, QuorateError, Rejection } from '../../errors.ts'
-import type { ReducerFunction } from '../run/machine-functions.ts'
+import type { UserFunction } from '../run/machine-functions.ts'
 import type { Machine } from './machine.ts'
 
 const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as const
@@ -64,9 +64,9 @@ export function resolveRejectionCodes(declared: unknown): readonly string[] | nu
 /** Wraps a reducer so that a rejection whose code is not in `codes` becomes a failure of the command. */
 export function forbidUndeclaredCodes(
   name: string,
-  reducer: ReducerFunction,
+  reducer: UserFunction,
   codes: readonly string[] | null,
-): ReducerFunction {
+): UserFunction {
   if (codes === null) return reducer
 
   return (state, input, context) => {

@@ -5,7 +5,7 @@
 // The result alone does not prove the mistake, because a query may well return an object with the same fields
 // as the state. We therefore check only reducers whose source code spreads their first parameter.
 
-import type { ReducerFunction } from '../run/machine-functions.ts'
+import type { UserFunction } from '../run/machine-functions.ts'
 import { isGuarded } from './guard.ts'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -19,7 +19,7 @@ const spreadVariable = /\.\.\.\s*([\w$]+)\s*[,}]/g
 /**
  * Wraps a reducer so that, under the determinism guard, it fails if it returns a modified copy of the state.
  */
-export function forbidReturnedState(name: string, reducer: ReducerFunction): ReducerFunction {
+export function forbidReturnedState(name: string, reducer: UserFunction): UserFunction {
   if (!spreadsFirstParameter(reducer)) return reducer
 
   return (state, input, context) => {
@@ -37,7 +37,7 @@ export function forbidReturnedState(name: string, reducer: ReducerFunction): Red
   }
 }
 
-function spreadsFirstParameter(reducer: ReducerFunction): boolean {
+function spreadsFirstParameter(reducer: UserFunction): boolean {
   const source = Function.prototype.toString.call(reducer)
   const match = firstParameter.exec(source)
   if (match === null) return false

@@ -6,6 +6,7 @@ import { inspect } from 'node:util'
 import { checkChoice, failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
 import type { InputOf } from '../define/reducer-context.ts'
+import type { EntryContext } from '../run/context.ts'
 import { waitMsMax } from '../state/nodes.ts'
 import { isReserved } from './effects.ts'
 import { checkLabels } from './labels.ts'
@@ -159,8 +160,8 @@ function createDoneReducer(name: string, definition: AnyDefinition) {
     )
   }
 
-  return (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: unknown) =>
-    definition.done(state, input, outcome, context)
+  return (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: EntryContext) =>
+    definition.done(state, input, outcome, context.publicContext)
 }
 
 /** Combines an effect's `labels` and `avoid` into one function, which also validates their results. */

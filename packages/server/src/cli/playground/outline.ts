@@ -66,7 +66,7 @@ function outlineMachine(machine: Machine): Outline {
 function* listDefinitions(machine: Machine): Iterable<Definition> {
   const { initial, onMembership, onSettings, reducers, timers, effects } = Reflect.get(machine, 'definition')
 
-  const hooks = { initial, onMembership, onSettings, migrate: machine.functions.migrate }
+  const hooks = { initial, onMembership, onSettings, migrate: machine.functions.declaredMigrate }
   for (const [label, value] of Object.entries(hooks)) {
     if (value !== undefined) yield { label, value }
   }
