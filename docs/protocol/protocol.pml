@@ -178,7 +178,7 @@ inline chooseVoters() {
   installed.next = highest.next;
   if
   :: highest.next == 0 ->
-    /* An order may name any set. R5.39 demands more than this, but only so that the group keeps committing. */
+    /* A request may name any set. R5.39 demands more than this, but only so that the group keeps committing. */
     chooseSubset(installed.next, highest.voters | current);
     if
     :: installed.next == highest.voters || !MAJORITY(intact, installed.next) -> installed.next = 0

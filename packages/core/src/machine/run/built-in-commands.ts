@@ -20,7 +20,7 @@ import {
 } from '../effects/effects.ts'
 import { checkLabels } from '../effects/labels.ts'
 import { type MetadataChange, metadataConflict } from '../state/metadata.ts'
-import { type DrainOrder, type ProcessReport, waitMsMax } from '../state/nodes.ts'
+import { type DrainRequest, type ProcessReport, waitMsMax } from '../state/nodes.ts'
 import type { EntryContext } from './context.ts'
 import type { ReducerFunction } from './machine-functions.ts'
 
@@ -58,7 +58,7 @@ const reducers = {
   },
 
   /** Drains or resumes a node. */
-  $drain(_state: unknown, request: DrainOrder, { effects }: EntryContext) {
+  $drain(_state: unknown, request: DrainRequest, { effects }: EntryContext) {
     const { nodeid, isDraining } = request
     check(nodeidsProblem([nodeid]) === null)
     check(typeof isDraining === 'boolean')

@@ -49,7 +49,7 @@ export interface ProcessReport {
 const noReport: ProcessReport = { failureDetectionMs: 0, isStopping: false, stateBytesMax: null }
 
 /** The input of `$drain`. */
-export interface DrainOrder {
+export interface DrainRequest {
   readonly nodeid: number
   readonly isDraining: boolean
 }
@@ -152,7 +152,7 @@ export class Nodes {
   }
 
   /** Drains or resumes a node. Once resumed, a node that has stopped is no longer expected back. */
-  drain({ nodeid, isDraining }: DrainOrder): void {
+  drain({ nodeid, isDraining }: DrainRequest): void {
     const { drained, stopped } = this.#state
 
     if (isDraining) {

@@ -11,7 +11,7 @@ import { inspect } from 'node:util'
 import { checkChoice } from '../../check-options.ts'
 import { badOption, QuorateError } from '../../errors.ts'
 import { type Effects, isReserved } from '../../machine/effects/effects.ts'
-import type { DrainEnd, DrainOrder } from '../../machine/state/nodes.ts'
+import type { DrainEnd, DrainRequest } from '../../machine/state/nodes.ts'
 import type { Process } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { callCancelled, copyError } from '../calls/call-errors.ts'
@@ -64,7 +64,7 @@ interface DrainsOptions {
   effects(): Effects
   self(): Process
   voters(): readonly number[]
-  submit(command: '$drain', order: DrainOrder, call: OnceOptions): Promise<unknown>
+  submit(command: '$drain', request: DrainRequest, call: OnceOptions): Promise<unknown>
 
   /** Called when this replica starts or stops draining, or when the kind of its drain changes. */
   onChange(until: DrainEnd | null): void

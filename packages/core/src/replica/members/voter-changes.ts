@@ -1,7 +1,7 @@
 // Implements `replica.admin.changeVoters`.
 //
 // A call names the nodes to add and remove, whereas the engine needs the exact sets of voters before and
-// after. That instruction to the engine is called an order. Because other replicas may be changing the voters
+// after. It receives those sets in a request (R5.39). Because other replicas may be changing the voters
 // too, a call is planned afresh in every epoch until the voters are as requested. The engine does the rest:
 // it waits for new voters to catch up, and passes through a joint epoch in which both sets vote
 // (protocol/round/change.ts).
@@ -62,21 +62,21 @@ interface VoterChangesOptions {
   /** @throws {QuorateError} `BadOption` if this replica's limits are too low for this many voters */
   checkBounds(voters: readonly number[]): void
 
-  /** Gives the engine an order, or withdraws it if `change` is `null`. */
-  setOrder(change: VoterChange | null): void
+  /** Gives the engine a request, or withdraws it if `change` is `null`. */
+  requestChange(change: VoterChange | null): void
 }
 
-interface ChangeRequest {
+interface NodeChanges {
   readonly add: readonly number[]
   readonly remove: readonly number[]
 }
 
 /** A call to `changeVoters` that is waiting in the queue. */
-interface PendingCall extends ChangeRequest {
-  /** The last order that the engine received for this call, if any. */
-  order: VoterChange | null
+interface PendingCall extends NodeChanges {
+  /** The last request that the engine received for this call, if any. */
+  request: VoterChange | null
 
-  /** Dequeues the call, withdraws its order, settles its promise, and schedules the next call. */
+  /** Dequeues the call, withdraws its request, settles its promise, and schedules the next call. */
   finish(result: VoterPlan | QuorateError): void
 }
 
@@ -92,7 +92,7 @@ export class VoterChanges {
   readonly #options: VoterChangesOptions
   #closeReason: QuorateError | null = null
 
-  /** Calls are served one at a time, so only the first can have an order in the engine. */
+  /** Calls are served one at a time, so only the first can have a request in the engine. */
   readonly #queue: PendingCall[] = []
 
   constructor(options: VoterChangesOptions) {
@@ -102,7 +102,7 @@ export class VoterChanges {
   async change(options: ChangeVotersOptions): Promise<VoterPlan> {
     checkCallOptions(options, optionNames)
     const { add = [], remove = [], dryRun = false, ...callOptions } = options
-    checkRequest({ add, remove, dryRun })
+    checkNodeChanges({ add, remove, dryRun })
 
     const { clock, barrier } = this.#options
     const startMs = clock.monotonicMs()
@@ -113,9 +113,9 @@ export class VoterChanges {
 
     if (dryRun) return this.#plan({ add, remove }, 'unapplied')
 
-    const request = { add: [...add], remove: [...remove] }
+    const changes = { add: [...add], remove: [...remove] }
     const deadlineMs = remainingDeadlineMs(clock, callOptions, startMs)
-    return this.#enqueue(request, { ...callOptions, deadlineMs })
+    return this.#enqueue(changes, { ...callOptions, deadlineMs })
   }
 
   /** Advances the first call in the queue. Call this whenever the replica becomes primary. */
@@ -128,7 +128,7 @@ export class VoterChanges {
     if (!this.#options.isPrimary() || !state.active || isJointEpoch) return
 
     try {
-      this.#finishOrSendOrder(call, state)
+      this.#finishOrSendRequest(call, state)
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error
       call.finish(error)
@@ -140,19 +140,19 @@ export class VoterChanges {
     this.#closeReason = reason
 
     // Iterate over a copy, because `finish` removes each call from the queue. Going backward leaves the only
-    // call that can have an order until last.
+    // call that can have a request until last.
     for (const call of this.#queue.toReversed()) {
       call.finish(copyError(reason, this.#outcomeIfAbandoned(call)))
     }
   }
 
-  #enqueue(request: ChangeRequest, options: CallOptions): Promise<VoterPlan> {
+  #enqueue(changes: NodeChanges, options: CallOptions): Promise<VoterPlan> {
     return new Promise((resolve, reject) => {
       throwIfAborted(options)
 
       const call: PendingCall = {
-        ...request,
-        order: null,
+        ...changes,
+        request: null,
         finish: (result) => {
           disarm()
           this.#dequeueAndWithdraw(call)
@@ -176,21 +176,21 @@ export class VoterChanges {
 
   #dequeueAndWithdraw(call: PendingCall): void {
     this.#queue.splice(this.#queue.indexOf(call), 1)
-    if (call.order !== null) this.#options.setOrder(null)
+    if (call.request !== null) this.#options.requestChange(null)
   }
 
-  #finishOrSendOrder(call: PendingCall, state: State): void {
+  #finishOrSendRequest(call: PendingCall, state: State): void {
     const { from, to } = this.#plan(call, this.#outcomeIfAbandoned(call))
     if (sameNodes(from, to)) {
-      // If this call changed the voters, `from` is already the new set, and only its order has the old one.
-      call.finish({ from: call.order?.from ?? from, to, waitingFor: [] })
+      // If this call changed the voters, `from` is already the new set, and only its request has the old one.
+      call.finish({ from: call.request?.from ?? from, to, waitingFor: [] })
       return
     }
 
-    const hasCurrentOrder = state.change !== null && sameNodes(state.change.from, from)
-    if (!hasCurrentOrder) {
-      call.order = { from, to }
-      this.#options.setOrder(call.order)
+    const hasCurrentRequest = state.change !== null && sameNodes(state.change.from, from)
+    if (!hasCurrentRequest) {
+      call.request = { from, to }
+      this.#options.requestChange(call.request)
     }
   }
 
@@ -199,7 +199,7 @@ export class VoterChanges {
    *
    * @param failureOutcome the outcome to report if the change is impossible
    */
-  #plan({ add, remove }: ChangeRequest, failureOutcome: Outcome): VoterPlan {
+  #plan({ add, remove }: NodeChanges, failureOutcome: Outcome): VoterPlan {
     const state = this.#options.state()
     const from = finalVoters(state.voters).nodeids
     const to = unite(from, add).filter((nodeid) => !remove.includes(nodeid))
@@ -217,10 +217,10 @@ export class VoterChanges {
 
   /**
    * A change can be withdrawn safely until the INSTALL message for its joint epoch is sent. If the engine has
-   * dropped the order, which it does only after the voters have changed, we can no longer tell.
+   * dropped the request, which it does only after the voters have changed, we can no longer tell.
    */
   #outcomeIfAbandoned(call: PendingCall): Outcome {
-    if (call.order === null) return 'unapplied'
+    if (call.request === null) return 'unapplied'
 
     const { change } = this.#options.state()
     return change === null || change.isInstalled ? 'unknown' : 'unapplied'
@@ -240,7 +240,7 @@ export class VoterChanges {
   }
 }
 
-function checkRequest({ add, remove, dryRun }: ChangeRequest & { readonly dryRun: boolean }): void {
+function checkNodeChanges({ add, remove, dryRun }: NodeChanges & { readonly dryRun: boolean }): void {
   failOnProblem('replica.admin.changeVoters: add ', nodeidsProblem(add))
   failOnProblem('replica.admin.changeVoters: remove ', nodeidsProblem(remove))
 
