@@ -31,7 +31,7 @@ let sender: CpgProgram
 
 const warnings = () => replica.reports.filter(({ event }) => event === 'warning')
 const listSlowConsumers = async (): Promise<readonly number[] | undefined> =>
-  (await replica.order('status', null))?.slowConsumers
+  (await replica.request('status', null))?.slowConsumers
 
 /** Sends messages to the consumer's group until the replica warns. */
 async function sendUntilWarned(): Promise<void> {
@@ -103,13 +103,13 @@ test('if the daemon hangs during a check for slow consumers, the replica still r
   try {
     await sleep(quietMs)
     const response = await Promise.race([
-      replica.order('status', null),
+      replica.request('status', null),
       sleep(hangLimitMs, 'none', { ref: false }),
     ])
 
     is.not(response, 'none', 'the replica hangs')
 
-    await replica.order('close', null)
+    await replica.request('close', null)
     await waitUntil(() => !replica.alive, 'the process does not end')
   } finally {
     await daemon.kill('SIGCONT')

@@ -83,7 +83,7 @@ test('a node that was down receives a snapshot if no replica retains all entries
 })
 
 test('the cluster shuts down without errors', async () => {
-  await Promise.all(replicas.map((member) => member.order('close', null)))
+  await Promise.all(replicas.map((member) => member.request('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
   await cluster.close()
 })

@@ -115,7 +115,7 @@ test('everything that a replica has acked is on its disk, even if the disk becam
 })
 
 test('the cluster shuts down without errors', async () => {
-  await Promise.all(replicas.slice(1).map((member) => member.order('close', null)))
+  await Promise.all(replicas.slice(1).map((member) => member.request('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
   await cluster.close()
 })

@@ -95,7 +95,7 @@ test('a voter that has lost its disk catches up, and then counts towards commits
 })
 
 test('the replicas close, and none has printed an error', async () => {
-  await Promise.all(replicas.slice(1).map((member) => member.order('close', null)))
+  await Promise.all(replicas.slice(1).map((member) => member.request('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
 })
 

@@ -141,7 +141,7 @@ async function assertNothingLost(submitted: readonly Submitted[]): Promise<void>
   await allUpToDate(replicas)
   is((await digests(replicas)).length, 1)
 
-  const contents = await replica(3).order('contents', { deadlineMs: hangLimitMs })
+  const contents = await replica(3).request('contents', { deadlineMs: hangLimitMs })
 
   for (const { id, outcome } of submitted) {
     const { applied = [] } = contents[`w/${id};`] ?? {}
@@ -172,7 +172,7 @@ test('no confirmed command is lost, even though a resumed daemon delivers comman
 })
 
 test('a protocol that confirms on self-delivery loses confirmed commands in the same situation', async () => {
-  await Promise.all(replicas.map((member) => member.order('close', null)))
+  await Promise.all(replicas.map((member) => member.request('close', null)))
   process.env[faultVariable] = 'commit-on-own-delivery' satisfies SeededFault
   await startAll({ group: 'faulty' })
 

@@ -143,9 +143,9 @@ test('the replicas keep their state and continue if all daemons are killed and r
 })
 
 test('the replicas close, and none has printed an error', async () => {
-  await replica(1).order('close', null)
+  await replica(1).request('close', null)
   await assertNode1Left('left')
-  await Promise.all(replicas.slice(1).map((member) => member.order('close', null)))
+  await Promise.all(replicas.slice(1).map((member) => member.request('close', null)))
 
   for (const { stderr } of replicas) is(stderr, '')
 })

@@ -55,7 +55,7 @@ export async function digests(replicas: readonly ReplicaProcess[]): Promise<stri
 /** Retries while the replica has no quorum. On a busy host, this can last for seconds after a fault. */
 async function fetchDigest(replica: ReplicaProcess): Promise<string> {
   return waitUntil(() =>
-    replica.order('digest', { deadlineMs: hangLimitMs }).catch((error: Error) => {
+    replica.request('digest', { deadlineMs: hangLimitMs }).catch((error: Error) => {
       if (!error.message.includes('No quorum')) throw error
       return null
     }),
@@ -109,7 +109,7 @@ export class Writer {
 
   /** Checks that a replica has every confirmed write, each of them once and in order. */
   async assertKept(replica: ReplicaProcess): Promise<void> {
-    const registers = await replica.order('contents', { deadlineMs: hangLimitMs })
+    const registers = await replica.request('contents', { deadlineMs: hangLimitMs })
     const { applied = [] } = registers[this.#key] ?? {}
     const appliedIds = new Set(applied)
 

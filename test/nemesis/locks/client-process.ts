@@ -5,7 +5,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
-import type { ClientMessage, ClientSettings, Order } from './messages.ts'
+import type { ClientMessage, ClientSettings, Request } from './messages.ts'
 
 interface ClientListeners {
   readonly onMessage: (message: ClientMessage) => void
@@ -77,10 +77,10 @@ export class ClientProcess {
   }
 
   /**
-   * Resolves with the problems that the client found while carrying out the order. The list is empty if the
+   * Resolves with the problems that the client found while carrying out the request. The list is empty if the
    * process has exited, because a crash is reported through `onCrash`.
    */
-  sendOrder(order: Order): Promise<readonly string[]> {
+  sendRequest(request: Request): Promise<readonly string[]> {
     if (!this.#child.connected) return Promise.resolve([])
 
     return new Promise((resolve) => {
@@ -95,7 +95,7 @@ export class ClientProcess {
       }
 
       this.#child.on('message', onMessage).on('disconnect', onDisconnect)
-      this.#child.send(order)
+      this.#child.send(request)
     })
   }
 }

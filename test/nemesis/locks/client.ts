@@ -1,6 +1,6 @@
 // The entry point of a lock client process, which runs on a node of the cluster. It acquires locks, uses the
 // resource that they protect, and reports each step to its parent process, the *runner*. The runner may pause
-// or kill it at any time, and sends it orders once the faults are over (see messages.ts).
+// or kill it at any time, and sends it requests once the faults are over (see messages.ts).
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
@@ -8,7 +8,7 @@ import type { LockInput, LockOutput } from '@quorate/testkit'
 import { instantMs } from '@quorate/testkit/internal/nemesis'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { breakConnections } from '../broken-connections.ts'
-import type { ClientMessage, ClientSettings, Order } from './messages.ts'
+import type { ClientMessage, ClientSettings, Request } from './messages.ts'
 
 const concurrentSessions = 3
 const sessionTtlMs = 3000
@@ -168,11 +168,11 @@ async function listKeysInUse(nodeClient: LockClient): Promise<string[]> {
   return keys
 }
 
-/** Stops the workers, carries out an order, and returns the problems that it found. */
-async function executeOrder(order: Order): Promise<readonly string[]> {
+/** Stops the workers, carries out a request, and returns the problems that it found. */
+async function executeRequest(request: Request): Promise<readonly string[]> {
   isStopping = true
   await Promise.all(workers)
-  if (order === 'rest') return []
+  if (request === 'rest') return []
 
   try {
     return await checkLocksAreFree(settings.ownUrl)
@@ -184,7 +184,7 @@ async function executeOrder(order: Order): Promise<readonly string[]> {
 const workers = Array.from({ length: concurrentSessions }, runWorker)
 
 process.on('disconnect', () => process.exit())
-process.on('message', async (order: Order) => {
-  const problems = await executeOrder(order)
+process.on('message', async (request: Request) => {
+  const problems = await executeRequest(request)
   send({ type: 'done', problems })
 })

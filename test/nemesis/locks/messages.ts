@@ -1,5 +1,5 @@
 // The messages that the lock workload (the *runner*) and its client processes exchange over Node's IPC
-// channel. The runner sends *orders*, and a client reports everything that it does. All times come from the
+// channel. The runner sends *requests*, and a client reports everything that it does. All times come from the
 // host's monotonic clock, so they are comparable across processes.
 
 import type { LockInput, LockOutput } from '@quorate/testkit'
@@ -19,13 +19,13 @@ export interface ClientSettings {
   readonly isDeaf: boolean
 }
 
-export type Order =
+export type Request =
   /** Release all locks and stop working. */
   | 'rest'
   /** Check that every lock can be acquired at the client's own node, and that none is in use afterwards. */
   | 'examine'
 
-export type ClientMessage = OperationStarted | OperationEnded | ResourceAccessed | OrderDone
+export type ClientMessage = OperationStarted | OperationEnded | ResourceAccessed | RequestDone
 
 /** The client is about to acquire or release a lock. */
 export interface OperationStarted {
@@ -61,7 +61,7 @@ interface ResourceAccessed extends Access {
   readonly type: 'access'
 }
 
-interface OrderDone {
+interface RequestDone {
   readonly type: 'done'
 
   /** A message for each problem that the client found. */

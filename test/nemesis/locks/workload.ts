@@ -81,12 +81,12 @@ export class LockWorkload implements Workload<LockStats> {
 
   async recover(): Promise<void> {
     const clients = await this.#clientPool.stopFaults()
-    await Promise.all(clients.map((client) => client.sendOrder('rest')))
+    await Promise.all(clients.map((client) => client.sendRequest('rest')))
 
     // The clients take turns, because each of them acquires every lock.
     for (const client of clients) {
       await this.nemesis.ask(`every lock to be free for ${client.name}`, async () => {
-        const problems = await client.sendOrder('examine')
+        const problems = await client.sendRequest('examine')
         if (problems.length > 0) throw new Error(problems.join('\n'))
         return true
       })

@@ -8,7 +8,7 @@ type Part = Pick<StatusSummary, 'primary' | 'members' | 'ended'>
 
 /** Returns a cluster whose replicas never change. A wait fails immediately if its condition does not hold. */
 function fakeCluster(...statuses: readonly Part[]): Nemesis<ReplicaSlot> {
-  const services = statuses.map((status) => ({ process: { order: async () => status } }))
+  const services = statuses.map((status) => ({ process: { request: async () => status } }))
   const untilDone = (wait: Wait<true>): Promise<true> => waitFor({ ...wait, timeoutMs: 0 })
   return { services, untilDone } as unknown as Nemesis<ReplicaSlot>
 }

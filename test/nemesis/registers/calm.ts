@@ -62,7 +62,7 @@ export async function salvageState(nemesis: RegisterNemesis, clients: Clients): 
   await clients.stop()
 
   const responses = nemesis.services.map(({ process }) =>
-    process.order('contents', { deadlineMs: convergenceTimeoutMs }),
+    process.request('contents', { deadlineMs: convergenceTimeoutMs }),
   )
   const contents = await Promise.any(responses).catch(({ errors }: AggregateError) => {
     throw errors[0]
@@ -116,7 +116,7 @@ function pollStatuses<T>(
     what: goal,
     timeoutMs: convergenceTimeoutMs,
     look: async () => {
-      statuses = await Promise.all(nemesis.services.map(({ process }) => process.order('status', null)))
+      statuses = await Promise.all(nemesis.services.map(({ process }) => process.request('status', null)))
       return evaluate(statuses)
     },
     seen: () => statuses.map((status) => JSON.stringify(status)).join('\n'),
@@ -132,8 +132,8 @@ function readStates(
   const params = { deadlineMs: readDeadlineMs }
 
   return nemesis.ask('every replica to return its state', async () => {
-    const digests = await Promise.all(replicas.map((replica) => replica.order('digest', params)))
-    const contents = await firstReplica.order('contents', params)
+    const digests = await Promise.all(replicas.map((replica) => replica.request('digest', params)))
+    const contents = await firstReplica.request('contents', params)
     return { digests, contents }
   })
 }

@@ -47,7 +47,7 @@ export class VoterChanges {
 
   async #requestChange(replica: ReplicaProcess, add: number[], remove: number[]): Promise<void> {
     try {
-      const { from, to } = await replica.order('changeVoters', { add, remove, deadlineMs })
+      const { from, to } = await replica.request('changeVoters', { add, remove, deadlineMs })
       const hasChanged = `${from}` !== `${to}`
 
       if (hasChanged) this.confirmed += 1

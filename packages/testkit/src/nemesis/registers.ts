@@ -1,5 +1,5 @@
 // The machine that the nemesis tests, and the IPC protocol between the nemesis and its replica processes. The
-// nemesis sends requests, called orders, and a process sends back responses as well as unsolicited reports.
+// nemesis sends requests, and a process sends back responses as well as unsolicited reports.
 //
 // The machine is a map of registers. Each register remembers the sequence of commands that were applied to
 // it, so the state reveals a command that was applied twice, or confirmed and then lost.
@@ -141,15 +141,15 @@ export type ClientInput =
   | ({ readonly type: 'write' } & WriteInput)
   | ({ readonly type: 'compare-and-set' } & CompareAndSetInput)
 
-/** The orders that the nemesis sends to a replica process, with their parameters and responses. */
-export interface Orders {
+/** The requests that the nemesis sends to a replica process, with their parameters and responses. */
+export interface Requests {
   client(params: { input: ClientInput; deadlineMs: number }): RegisterResult
 
   /** Returns `null` if the replica is not open yet. */
   status(params: null): StatusSummary | null
 
   /**
-   * Returns the digest of a state that contains everything committed before the process received the order.
+   * Returns the digest of a state that contains everything committed before the process received the request.
    */
   digest(params: { deadlineMs: number }): string
 
@@ -205,13 +205,13 @@ export interface Report {
   readonly text: string
 }
 
-export interface OrderMessage {
+export interface RequestMessage {
   /** A sequence number, which the response repeats. */
   readonly number: number
 
-  readonly kind: keyof Orders
+  readonly kind: keyof Requests
 
-  /** The order's parameters. */
+  /** The request's parameters. */
   readonly asked: unknown
 }
 

@@ -26,11 +26,11 @@ test('waitForStatus fails immediately if the replica has stopped, unless that is
   await replica.kill()
 })
 
-test('an order fails if the process hangs', async () => {
+test('a request fails if the process hangs', async () => {
   const replica = new ReplicaProcess(node, { program, settings, responseTimeoutMs: 50 })
 
   await replica.kill('SIGSTOP')
-  const error = await replica.order('status', null).catch(String)
+  const error = await replica.request('status', null).catch(String)
 
   match(String(error), /Waited 50 ms for the process on node 2 to respond to 'status'/)
 

@@ -1,5 +1,5 @@
-// Controls a replica that runs in a child process on a cluster node. The parent sends it requests, called
-// orders, over IPC, and receives responses as well as reports of the replica's events. The child's side is in
+// Controls a replica that runs in a child process on a cluster node. The parent sends it requests over
+// IPC, and receives responses as well as reports of the replica's events. The child's side is in
 // serve-replica.ts.
 
 import type { ChildProcess } from 'node:child_process'
@@ -10,10 +10,10 @@ import { instantMs } from './journal.ts'
 import type { ControlledProcess } from './reconciler.ts'
 import type {
   ClientInput,
-  Orders,
   RegisterResult,
   ReplicaSettings,
   Report,
+  Requests,
   ResponseMessage,
   StatusSummary,
 } from './registers.ts'
@@ -23,7 +23,7 @@ const stderrCharsMax = 100_000
 /** Maximum number of recent reports that an error message quotes. */
 const quotedReportsMax = 20
 
-interface PendingOrder {
+interface PendingRequest {
   resolve(response: unknown): void
   reject(error: Error): void
 }
@@ -39,10 +39,10 @@ export interface ReplicaProcessOptions {
 
   readonly onReport?: (report: Report) => void
 
-  /** Called if the process exits without having received a `close` order or SIGKILL from us. */
+  /** Called if the process exits without having received a `close` request or SIGKILL from us. */
   readonly onCrash?: (diagnostics: string) => void
 
-  /** Time in ms after which an order without a response fails. Must exceed the deadlines of all orders. */
+  /** Time in ms after which a request without a response fails. Must exceed the deadlines of all requests. */
   readonly responseTimeoutMs?: number
 }
 
@@ -56,8 +56,8 @@ export class ReplicaProcess {
   readonly #child: ChildProcess
   readonly #onReport: (report: Report) => void
   readonly #responseTimeoutMs: number
-  readonly #pendingOrders = new Map<number, PendingOrder>()
-  #lastOrderNumber = 0
+  readonly #pendingRequests = new Map<number, PendingRequest>()
+  #lastRequestNumber = 0
 
   /** True once we have told the process to close, or have killed it. */
   #isExitExpected = false
@@ -86,7 +86,7 @@ export class ReplicaProcess {
     // We listen for `close` rather than `exit`, because only then has all output arrived.
     this.#child.on('close', () => {
       this.#hasClosed = true
-      this.#rejectPendingOrders()
+      this.#rejectPendingRequests()
       if (!this.#isExitExpected) onCrash(this.#diagnostics())
     })
   }
@@ -101,27 +101,27 @@ export class ReplicaProcess {
   }
 
   /**
-   * Sends an order, and returns the response.
+   * Sends a request, and returns the response.
    *
-   * @throws {Error} if the order fails, or the process exits or does not respond in time
+   * @throws {Error} if the request fails, or the process exits or does not respond in time
    */
-  order<Kind extends keyof Orders>(
+  request<Kind extends keyof Requests>(
     kind: Kind,
-    params: Parameters<Orders[Kind]>[0],
-  ): Promise<ReturnType<Orders[Kind]>> {
-    this.#lastOrderNumber += 1
-    const number = this.#lastOrderNumber
+    params: Parameters<Requests[Kind]>[0],
+  ): Promise<ReturnType<Requests[Kind]>> {
+    this.#lastRequestNumber += 1
+    const number = this.#lastRequestNumber
     if (kind === 'close') this.#isExitExpected = true
 
-    const response = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
-      this.#pendingOrders.set(number, { resolve: resolve as (response: unknown) => void, reject })
+    const response = new Promise<ReturnType<Requests[Kind]>>((resolve, reject) => {
+      this.#pendingRequests.set(number, { resolve: resolve as (response: unknown) => void, reject })
 
       // If the message cannot be sent, the process is exiting, and its `close` event rejects all pending
-      // orders.
+      // requests.
       if (this.#child.connected) {
         this.#child.send({ number, kind, asked: params }, () => {})
       } else if (this.#hasClosed) {
-        this.#rejectPendingOrders()
+        this.#rejectPendingRequests()
       }
     })
 
@@ -135,7 +135,7 @@ export class ReplicaProcess {
   async perform(input: ClientInput, deadlineMs: number): Promise<RegisterResult> {
     const invokedAt = instantMs()
     try {
-      return await this.order('client', { input, deadlineMs })
+      return await this.request('client', { input, deadlineMs })
     } catch (error) {
       if (this.alive) throw error
 
@@ -175,7 +175,7 @@ export class ReplicaProcess {
     return waitFor({
       what: `the replica on node ${this.nodeid} to be ${description}`,
       look: async () => {
-        lastStatus = await this.order('status', null)
+        lastStatus = await this.request('status', null)
         if (lastStatus === null) return undefined
         if (predicate(lastStatus)) return lastStatus
         if (lastStatus.ended === null) return undefined
@@ -201,14 +201,14 @@ export class ReplicaProcess {
       return
     }
 
-    const order = this.#pendingOrders.get(message.number)
-    if (order === undefined) return
-    this.#pendingOrders.delete(message.number)
+    const request = this.#pendingRequests.get(message.number)
+    if (request === undefined) return
+    this.#pendingRequests.delete(message.number)
 
     if ('error' in message) {
-      order.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
+      request.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
     } else {
-      order.resolve(message.response)
+      request.resolve(message.response)
     }
   }
 
@@ -223,10 +223,10 @@ export class ReplicaProcess {
     return new Error(`The process on node ${this.nodeid} has exited. ${this.#diagnostics()}`)
   }
 
-  #rejectPendingOrders(): void {
+  #rejectPendingRequests(): void {
     const error = this.#exitError()
-    for (const { reject } of this.#pendingOrders.values()) reject(error)
-    this.#pendingOrders.clear()
+    for (const { reject } of this.#pendingRequests.values()) reject(error)
+    this.#pendingRequests.clear()
   }
 
   #diagnostics(): string {

@@ -1,5 +1,5 @@
 // The main function of a replica process. It opens a replica of the `registers` machine, executes the
-// requests (orders) that its parent sends over IPC, and reports the replica's events. The parent's side is in
+// requests that its parent sends over IPC, and reports the replica's events. The parent's side is in
 // replica-process.ts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -15,10 +15,10 @@ import {
   type ClientInput,
   computeDigest,
   flattenRegisters,
-  type OrderMessage,
-  type Orders,
   type RegisterResult,
   type ReplicaSettings,
+  type RequestMessage,
+  type Requests,
   registerAt,
   registers,
   type StatusSummary,
@@ -57,7 +57,7 @@ export function report(event: string, text = ''): void {
 }
 
 /**
- * Opens the replica, and serves until the parent process orders `close` or exits. The settings are read from
+ * Opens the replica, and serves until the parent requests `close` or exits. The settings are read from
  * the first command line argument.
  *
  * @param openWith the `openReplica` to use, for example one from a copy of core with a seeded fault
@@ -71,9 +71,9 @@ export async function serveReplica(
   const settings = JSON.parse(process.argv[2] ?? '') as ReplicaSettings
   const { group, voters, limits } = settings
 
-  // Orders are accepted right away, so their handlers must cope with a replica that is not open yet.
+  // Requests are accepted right away, so their handlers must cope with a replica that is not open yet.
   let replica: RegisterReplica | undefined
-  process.on('message', (order: OrderMessage) => respond(order, replica))
+  process.on('message', (request: RequestMessage) => respond(request, replica))
 
   replica = await openWithRetries(async () => {
     // A failed attempt closes the storage, so each attempt needs new ports.
@@ -120,7 +120,7 @@ function serializeEvent(event: unknown): string {
 }
 
 async function respond(
-  { number, kind, asked: params }: OrderMessage,
+  { number, kind, asked: params }: RequestMessage,
   replica: RegisterReplica | undefined,
 ): Promise<void> {
   try {
@@ -131,14 +131,14 @@ async function respond(
   }
 }
 
-type OrderHandlers = {
-  readonly [Kind in keyof Orders]: (
+type RequestHandlers = {
+  readonly [Kind in keyof Requests]: (
     replica: RegisterReplica | undefined,
-    params: Parameters<Orders[Kind]>[0],
-  ) => Promise<ReturnType<Orders[Kind]>>
+    params: Parameters<Requests[Kind]>[0],
+  ) => Promise<ReturnType<Requests[Kind]>>
 }
 
-const handlers: OrderHandlers = {
+const handlers: RequestHandlers = {
   client: (replica, { input, deadlineMs }) => performClientOperation(replica, input, deadlineMs),
   status: async (replica) => (replica === undefined ? null : summarizeStatus(replica)),
   digest: (replica, { deadlineMs }) => requireOpen(replica).read(computeDigest, { deadlineMs }),
