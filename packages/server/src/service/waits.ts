@@ -36,7 +36,7 @@ interface Baseline {
   readonly state: unknown
 
   readonly index: number
-  readonly epoch: string
+  readonly indexScope: string
 }
 
 /** Fraction of the heap that one service may use to remember what its waiting calls read. */
@@ -65,8 +65,8 @@ export class Waits<State = unknown> {
     this.#replica = replica
   }
 
-  /** Identifies the log and the machine's version. An index is only meaningful within its epoch. */
-  get epoch(): string {
+  /** Identifies the log and the machine's version. An index is only meaningful within its scope. */
+  get indexScope(): string {
     return `${this.#replica.history.id}.${this.#replica.version}`
   }
 
@@ -147,7 +147,7 @@ export class Waits<State = unknown> {
   }
 
   #captureBaseline(): Baseline {
-    return { state: this.#stateIfAny, index: this.#replica.history.last, epoch: this.epoch }
+    return { state: this.#stateIfAny, index: this.#replica.history.last, indexScope: this.indexScope }
   }
 
   get #stateIfAny(): unknown {
@@ -184,7 +184,7 @@ export class Waits<State = unknown> {
     // affected.
     const hasGap =
       current.state === undefined ||
-      current.epoch !== previous.epoch ||
+      current.indexScope !== previous.indexScope ||
       this.#replica.history.at(previous.index) !== previous.state
 
     const affected = hasGap

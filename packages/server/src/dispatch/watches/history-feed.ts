@@ -14,8 +14,8 @@ import { type EventFeed, eventText } from '../open-calls/event-streams.ts'
 export type Format = (name: string, value: unknown) => string
 
 export interface Position {
-  /** See `Waits.epoch`. */
-  readonly epoch: string
+  /** See `Waits.indexScope`. */
+  readonly scope: string
 
   readonly index: number
 
@@ -37,7 +37,7 @@ export interface FeedOptions {
 /** `next` returns once it has collected this many characters, or has run for this long. */
 const batchMax = { length: 65_536, ms: 10 }
 
-/** Matches `EPOCH.INDEX` or `EPOCH.INDEX.DIGEST`. The epoch itself contains a dot. */
+/** Matches `SCOPE.INDEX` or `SCOPE.INDEX.DIGEST`. The scope itself contains a dot. */
 const positionPattern = /^(\w+\.\d+)\.(\d{1,15})(?:\.([\w-]{1,43}))?$/
 
 /** The replica must be up to date when a feed is created, or the client could be taken back in time. */
@@ -108,8 +108,8 @@ export abstract class HistoryFeed implements EventFeed {
   protected moveTo(position: Position): string {
     this.position = position
 
-    const { epoch, index, digest } = position
-    const id = digest === '' ? `${epoch}.${index}` : `${epoch}.${index}.${digest}`
+    const { scope, index, digest } = position
+    const id = digest === '' ? `${scope}.${index}` : `${scope}.${index}.${digest}`
     return `id: ${id}\n${eventText('position', {})}`
   }
 
@@ -124,8 +124,8 @@ export abstract class HistoryFeed implements EventFeed {
 }
 
 function parsePosition(position: string): Position {
-  const [, epoch, index, digest = ''] = positionPattern.exec(position) ?? []
-  if (epoch !== undefined) return { epoch, index: Number(index), digest }
+  const [, scope, index, digest = ''] = positionPattern.exec(position) ?? []
+  if (scope !== undefined) return { scope, index: Number(index), digest }
   throw new RequestError(400, 'bad-request', `last-event-id must be the id of an event (got '${position}')`)
 }
 
@@ -163,11 +163,13 @@ export class MachineEvents extends HistoryFeed {
     if (this.isWaitingForChange) return
 
     // A new client starts at the end of the log.
-    if (this.position === null) yield this.moveTo({ epoch: waits.epoch, index: history.last, digest: '' })
+    if (this.position === null) {
+      yield this.moveTo({ scope: waits.indexScope, index: history.last, digest: '' })
+    }
 
     // Skip the entries without events that were applied during the wait.
-    const { epoch, index, digest } = this.position as Position
-    this.position = { epoch, index: this.wait?.index ?? index, digest }
+    const { scope, index, digest } = this.position as Position
+    this.position = { scope, index: this.wait?.index ?? index, digest }
     this.wait = null
 
     if (this.#findResumeError(this.position) !== null) {
@@ -184,7 +186,7 @@ export class MachineEvents extends HistoryFeed {
         if (isVisible) this.#hasSentFromEntry = true
         yield isVisible ? format('event', event) : ''
       }
-      yield this.#finishEntry({ epoch, index: entryIndex, digest })
+      yield this.#finishEntry({ scope, index: entryIndex, digest })
     }
 
     this.wait = waits.trackEvents(wake)
@@ -200,9 +202,9 @@ export class MachineEvents extends HistoryFeed {
     return hasSent ? positionEvent : ''
   }
 
-  #findResumeError({ epoch, index }: Position): RequestError | null {
+  #findResumeError({ scope, index }: Position): RequestError | null {
     const { history, waits } = this.options
-    if (epoch !== waits.epoch || index > history.last) {
+    if (scope !== waits.indexScope || index > history.last) {
       return new RequestError(
         410,
         'superseded',

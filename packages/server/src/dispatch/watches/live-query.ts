@@ -101,9 +101,9 @@ export class LiveQuery extends HistoryFeed {
     }
   }
 
-  #isInHistory({ epoch, index }: Position): boolean {
+  #isInHistory({ scope, index }: Position): boolean {
     const { waits, history } = this.options
-    return epoch === waits.epoch && history.first <= index && index <= history.last
+    return scope === waits.indexScope && history.first <= index && index <= history.last
   }
 
   /** Runs the function on the current state, and either sends its value or starts to transfer its rows. */
@@ -119,8 +119,8 @@ export class LiveQuery extends HistoryFeed {
     this.wait = wait
 
     const from = this.position
-    const to = { epoch: waits.epoch, index: history.last, digest: this.#computeDigest(result) }
-    if (!this.#isOpening && from?.epoch === to.epoch && !isSameKind(from, to)) {
+    const to = { scope: waits.indexScope, index: history.last, digest: this.#computeDigest(result) }
+    if (!this.#isOpening && from?.scope === to.scope && !isSameKind(from, to)) {
       throw new TypeError(
         "A watch must always return rows of a table, or never. For no rows, return table.range({ below: '' })",
       )
@@ -161,7 +161,7 @@ export class LiveQuery extends HistoryFeed {
   }
 
   #sendValue(valueEvent: string, from: Position | null, to: Position): string {
-    const mustStartOver = from !== null && (from.epoch !== to.epoch || !isSameKind(from, to))
+    const mustStartOver = from !== null && (from.scope !== to.scope || !isSameKind(from, to))
     if (mustStartOver) return startOver + valueEvent + this.#finish(to)
 
     const hasChanged = from?.digest !== to.digest

@@ -129,11 +129,12 @@ function adaptCustomFeed(feed: Feed<unknown>, checked: CheckedCall, { node, wake
   const { waits } = node
   const format = createFormat(checked)
 
-  let lastRead: { readonly epoch: string; readonly wait: Wait } | null = null
+  let lastRead: { readonly scope: string; readonly wait: Wait } | null = null
   const cancelWait = (): void => lastRead?.wait.cancel()
 
   const read = reportIfSlow(node, name, (state) => {
-    const since = lastRead?.epoch === waits.epoch ? changesSince(node.replica, lastRead.wait.index) : null
+    const since =
+      lastRead?.scope === waits.indexScope ? changesSince(node.replica, lastRead.wait.index) : null
     const values = checkSynchronous(name, feed(state as never, since))
     return values?.map((value) => format('item', value)).join('') ?? null
   })
@@ -146,7 +147,7 @@ function adaptCustomFeed(feed: Feed<unknown>, checked: CheckedCall, { node, wake
     next() {
       const { result, wait } = waits.track(read, wake)
       cancelWait()
-      lastRead = { epoch: waits.epoch, wait }
+      lastRead = { scope: waits.indexScope, wait }
       return result
     },
     close: cancelWait,

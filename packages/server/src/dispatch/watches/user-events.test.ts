@@ -70,7 +70,7 @@ test('a user gets only the events that userEvents selects, and none without it',
     await using group = await DevGroup.open(service, options)
     const token = await group.createToken('worker', { role: 'client' })
     const { replica, waits } = group.node(1).service
-    const position = `${waits.epoch}.${replica.history.last}`
+    const position = `${waits.indexScope}.${replica.history.last}`
 
     for (const events of [['user:bob'], ['user:ann', 'truthy'], ['end']]) await replica.submit.emit(events)
 
