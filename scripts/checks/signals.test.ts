@@ -26,7 +26,7 @@ const { bare, inOptions } = findSignalCalls()
 const exempt = {
   'Cmap.changes': 'needs a daemon, and shares its code with ConfigMap.changes',
   'ClusterNode.spawn': 'passes its options to Node.js',
-  'Session.open': 'is LockClient.openSession',
+  'LockSession.open': 'is LockClient.openSession',
   'VoteLock.take': 'only the replica calls this port',
 }
 
@@ -94,16 +94,16 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
     'ReplicaAdmin.resume': (options) => replica.admin.resume(options),
     'ServiceNode.identities.revoke': (options) => service.identities.revoke('a', undefined, options),
     'ServiceNode.settings.change': (options) => service.settings.change('a', 1, 'me', options),
-    'Session.open(calls).events': (options) => calls.events(options),
-    'Session.open(calls).list': (options) => calls.list('a', {}, options).next(),
-    'Session.open(calls).pages': (options) => calls.pages('a', {}, options).next(),
-    'Session.open(calls).query': (options) => calls.query('a', {}, options),
-    'Session.open(calls).stream': (options) => calls.stream('a', unused, options).next(),
-    'Session.open(calls).submit': (options) => calls.submit('a', {}, options),
-    'Session.open(calls).watch': (options) => calls.watch('a', {}, options),
-    'Session.acquire': (options) => session.acquire('a', options),
-    'Session.campaign': (options) => session.campaign('a', 'me', options),
-    'Session.tryAcquire': (options) => session.tryAcquire('a', options),
+    'LockSession.open(calls).events': (options) => calls.events(options),
+    'LockSession.open(calls).list': (options) => calls.list('a', {}, options).next(),
+    'LockSession.open(calls).pages': (options) => calls.pages('a', {}, options).next(),
+    'LockSession.open(calls).query': (options) => calls.query('a', {}, options),
+    'LockSession.open(calls).stream': (options) => calls.stream('a', unused, options).next(),
+    'LockSession.open(calls).submit': (options) => calls.submit('a', {}, options),
+    'LockSession.open(calls).watch': (options) => calls.watch('a', {}, options),
+    'LockSession.acquire': (options) => session.acquire('a', options),
+    'LockSession.campaign': (options) => session.campaign('a', 'me', options),
+    'LockSession.tryAcquire': (options) => session.tryAcquire('a', options),
     'StartedNode.drain': (options) => node.drain(options),
     'StoreClient.watch': (options) => store.watch('', options),
     backUp: (options) => backUp(unused, unused, options),
@@ -149,7 +149,7 @@ test('every call that takes { signal } rejects other forms, and shows the correc
 test('without a majority, every client call settles as soon as its signal aborts', () =>
   withCases(async (cases, network) => {
     const isClientCall = (name: string) =>
-      /^(\w+Client\.|Connection\.|Session\.|HoldLock|downloadBackup)/.test(name)
+      /^(\w+Client\.|Connection\.|LockSession\.|HoldLock|downloadBackup)/.test(name)
     const names = Object.keys(cases).filter((name) => isClientCall(name) && name !== 'LockClient.close')
 
     // Opens the client's own session, so that its later calls get as far as a lock request.

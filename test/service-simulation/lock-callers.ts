@@ -10,9 +10,9 @@ import {
   type ClientOptions,
   type Lock,
   LockClient,
+  type LockSession,
   permits,
   ServiceError,
-  type Session,
   shared,
 } from '@quorate/client'
 import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
@@ -74,7 +74,7 @@ export class LockWorkload implements Workload {
     await using _lock = await session.acquire('db', { waitMs: 120_000 })
   }
 
-  async #holdExclusively(session: Session, { random, run }: CallerContext): Promise<void> {
+  async #holdExclusively(session: LockSession, { random, run }: CallerContext): Promise<void> {
     const waitMs = random.pick([0, 3_000, 60_000])
 
     // Some requests are abandoned early. If one is granted later, the client must release it, even though the
@@ -102,7 +102,7 @@ export class LockWorkload implements Workload {
   }
 
   /** Exclusion is not checked for this lock, because the `lock-taker` keeps releasing it by force. */
-  async #setValue(session: Session, { random }: CallerContext): Promise<void> {
+  async #setValue(session: LockSession, { random }: CallerContext): Promise<void> {
     try {
       await using lock = await session.acquire('values', { waitMs: 5_000 })
       await sleep(random.below(300))
@@ -196,9 +196,9 @@ function sumValidWeights(weights: ReadonlyMap<Lock, number>): number {
  * Creates a caller that reuses one session. If the session is lost, the caller throws the reason once, and
  * then opens a new session.
  */
-function withSession(action: Action<Session>): SimulatedCaller<Simulated> {
+function withSession(action: Action<LockSession>): SimulatedCaller<Simulated> {
   let client: LockClient | undefined
-  let session: Session | undefined
+  let session: LockSession | undefined
 
   return {
     async act(context) {

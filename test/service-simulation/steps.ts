@@ -2,7 +2,7 @@
 // that a fault could take away: a connection, a session, a lock, a watch or a running job.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JobClient, type JobSpec, type Lock, LockClient, type Session, type Work } from '@quorate/client'
+import { JobClient, type JobSpec, type Lock, LockClient, type LockSession, type Work } from '@quorate/client'
 import type { Scene } from './scene.ts'
 
 export type HandlerStatus = 'running' | 'completed' | 'aborted'
@@ -17,7 +17,7 @@ export async function openLedger(scene: Scene) {
   return ledger.submit
 }
 
-export function openSession(scene: Scene): Promise<Session> {
+export function openSession(scene: Scene): Promise<LockSession> {
   return scene.act(() => new LockClient(scene.options).openSession())
 }
 

@@ -5,7 +5,7 @@
 // does wait for the withdrawal, but only until its own deadline.
 
 import { strict as assert } from 'node:assert'
-import { LockClient, type Session } from '@quorate/client'
+import { LockClient, type LockSession } from '@quorate/client'
 import { bothChannels, once, type Scenarios, type Scene, scenario } from './scene.ts'
 
 const waitMs = 2_000
@@ -27,7 +27,7 @@ function openClient({ options, firstUrlOnly }: Scene): LockClient {
   return new LockClient({ ...options, urls: firstUrlOnly, deadlineMs })
 }
 
-function openSession(scene: Scene): Promise<Session> {
+function openSession(scene: Scene): Promise<LockSession> {
   return scene.act(() => openClient(scene).openSession({ ttlMs: sessionTtlMs }))
 }
 

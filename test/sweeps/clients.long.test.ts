@@ -6,11 +6,11 @@ import {
   JobClient,
   type Lock,
   LockClient,
+  type LockSession,
   type NodesOptions,
   type PutOptions,
   permits,
   ServiceError,
-  type Session,
   type SessionOptions,
   StoreClient,
 } from '@quorate/client'
@@ -32,7 +32,7 @@ test.after(() => stage.close())
  * others.
  */
 interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
-  readonly session: Session
+  readonly session: LockSession
   readonly signal: AbortSignal
 
   /** @param field the name of the parameter, and other words by which a rejection may name it */
@@ -135,7 +135,7 @@ const lockCalls: Calls<LockClient> = {
   forceRelease: ({ locks, text }) => locks.forceRelease(text('lock')),
 }
 
-const sessionCalls: Calls<Session> = {
+const sessionCalls: Calls<LockSession> = {
   acquire: ({ session, text, number }) =>
     session.acquire(permits(text('lock'), number('count', 1), number('of', 2 ** 31)), {
       waitMs: number('waitMs', 60_000),
@@ -197,7 +197,7 @@ const jobCalls: Calls<JobClient> = {
 const calls = Object.entries({
   StoreClient: storeCalls,
   LockClient: lockCalls,
-  Session: sessionCalls,
+  LockSession: sessionCalls,
   Lock: heldCalls,
   JobClient: jobCalls,
 }).flatMap(([owner, methods]) =>

@@ -1,6 +1,6 @@
 // The client driver for Quorate's configuration store and lock service, built on `@quorate/client`.
 
-import { LockClient, StoreClient as QuorateStore, type Session } from '@quorate/client'
+import { LockClient, type LockSession, StoreClient as QuorateStore } from '@quorate/client'
 import { type CallStats, measureCalls } from '../callers.ts'
 import { timeoutMs } from '../eventually.ts'
 import type { Commands } from '../line-program.ts'
@@ -66,7 +66,7 @@ async function measureLocks(address: string, { locks, callers, durationMs }: Loc
   )
 
   const acquireAndRelease = async (caller: number) => {
-    const session = sessions[caller] as Session
+    const session = sessions[caller] as LockSession
     const lock = await session.acquire(`lock${caller % locks}`)
     return lock.release()
   }

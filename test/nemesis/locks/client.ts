@@ -3,7 +3,7 @@
 // or kill it at any time, and sends it requests once the faults are over (see messages.ts).
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
+import { type Lock, LockClient, type LockSession, ServiceError } from '@quorate/client'
 import type { LockInput, LockOutput } from '@quorate/testkit'
 import { instantMs } from '@quorate/testkit/internal/nemesis'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -53,7 +53,7 @@ async function runWorker(): Promise<void> {
   }
 }
 
-async function holdRandomLock(session: Session): Promise<void> {
+async function holdRandomLock(session: LockSession): Promise<void> {
   // Every hold has a unique owner, by which the checker matches a release to its acquisition.
   const owner = `${settings.name}.${allocateId()}`
   const key = random.pick(listCurrentKeys())
@@ -71,7 +71,7 @@ async function holdRandomLock(session: Session): Promise<void> {
 }
 
 /** Returns `null` if the lock did not become free in time. */
-async function acquire(session: Session, owner: string, key: string): Promise<Lock | null> {
+async function acquire(session: LockSession, owner: string, key: string): Promise<Lock | null> {
   const operation = reportStart({ type: 'acquire', key, owner })
   const waitMs = random.below(acquireWaitMsMax)
 

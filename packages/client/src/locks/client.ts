@@ -10,7 +10,7 @@ import type { LockCalls } from './commands.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
 import { pollLock, watchLocks } from './lock-info.ts'
 import { OwnSession } from './own-session.ts'
-import { type CampaignOptions, Session, type SessionOptions, timeoutError } from './session.ts'
+import { type CampaignOptions, LockSession, type SessionOptions, timeoutError } from './session.ts'
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all
@@ -37,7 +37,7 @@ import { type CampaignOptions, Session, type SessionOptions, timeoutError } from
  */
 export class LockClient implements AsyncDisposable {
   readonly #calls: LockCalls
-  readonly #sessions = new Set<Session>()
+  readonly #sessions = new Set<LockSession>()
   readonly #ownSession: OwnSession
   readonly #warn: (message: string) => void
 
@@ -56,7 +56,7 @@ export class LockClient implements AsyncDisposable {
    * session ends, its locks are lost for good, and their signals fire. Waiting and later calls then use a new
    * session.
    *
-   * @throws in the same cases as `Session.acquire` and `openSession`
+   * @throws in the same cases as `LockSession.acquire` and `openSession`
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
     checkSignalOption(options)
@@ -75,7 +75,7 @@ export class LockClient implements AsyncDisposable {
     return this.#ownSession.acquire(wants, { ...options, waitMs: 0 })
   }
 
-  /** Takes part in an election, as `Session.campaign` does, with the session of `acquire`. */
+  /** Takes part in an election, as `LockSession.campaign` does, with the session of `acquire`. */
   async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
     checkSignalOption(options)
     return this.acquire(election, { ...options, value })
@@ -87,8 +87,8 @@ export class LockClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `too-many-sessions`, or `bad-request` if `graceMs` is too long
    */
-  async openSession(options: SessionOptions = {}): Promise<Session> {
-    const session = await Session.open(this.#calls, options, this.#warn)
+  async openSession(options: SessionOptions = {}): Promise<LockSession> {
+    const session = await LockSession.open(this.#calls, options, this.#warn)
     const { signal } = session
 
     // The session may have expired before the response arrived.

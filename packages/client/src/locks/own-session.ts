@@ -8,23 +8,23 @@ import { ServiceError } from '../base/errors.ts'
 import type { Nodes } from '../base/nodes.ts'
 import { backoffMs, backoffs, withJitter } from '../base/retry/backoff.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
-import type { Session } from './session.ts'
+import type { LockSession } from './session.ts'
 import { waitWithin } from './wait-within.ts'
 
 export class OwnSession {
-  readonly #open: (signal: AbortSignal) => Promise<Session>
+  readonly #open: (signal: AbortSignal) => Promise<LockSession>
   readonly #nodes: Nodes
   readonly #stopping = new AbortController()
 
   /** The most recently opened session, which may have ended since. */
-  #session: Session | undefined
+  #session: LockSession | undefined
 
   /**
    * Set while a session is being opened. Concurrent calls share it, so none of their signals may abort it.
    */
-  #opening: Promise<Session> | undefined
+  #opening: Promise<LockSession> | undefined
 
-  constructor(open: (signal: AbortSignal) => Promise<Session>, nodes: Nodes) {
+  constructor(open: (signal: AbortSignal) => Promise<LockSession>, nodes: Nodes) {
     this.#open = open
     this.#nodes = nodes
   }
@@ -75,7 +75,7 @@ export class OwnSession {
     this.#stopping.abort(new ServiceError('unavailable', 'The client was closed'))
   }
 
-  async #getOrOpenSession(): Promise<Session> {
+  async #getOrOpenSession(): Promise<LockSession> {
     if (this.#session !== undefined && !this.#session.signal.aborted) return this.#session
 
     this.#opening ??= this.#open(this.#stopping.signal)

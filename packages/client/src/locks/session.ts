@@ -90,7 +90,7 @@ function checkGrace(graceMs: number, ttlMs: number): void {
 
 type OpenSessionResult = ResultOf<LocksOperations['commands']['openSession']>
 
-export class Session implements AsyncDisposable {
+export class LockSession implements AsyncDisposable {
   /** The session's name at the service. */
   readonly id: string
 
@@ -110,7 +110,7 @@ export class Session implements AsyncDisposable {
     calls: LockCalls,
     options: SessionOptions,
     warn: (message: string) => void,
-  ): Promise<Session> {
+  ): Promise<LockSession> {
     checkSignalOption(options)
     const { graceMs: requestedGraceMs, signal, application = describeApplication(), ...body } = options
     checkDuration('graceMs', requestedGraceMs ?? 0)
@@ -136,7 +136,7 @@ export class Session implements AsyncDisposable {
     if (warning !== null) warn(warning)
 
     // The lease counts from the first attempt with this id, which may be the one that opened the session.
-    return new Session(calls, session, { sentAtMs: idCreatedAtMs, ttlMs, graceMs })
+    return new LockSession(calls, session, { sentAtMs: idCreatedAtMs, ttlMs, graceMs })
   }
 
   private constructor(calls: LockCalls, id: string, opening: Opening) {
@@ -258,7 +258,7 @@ export class Session implements AsyncDisposable {
 
   /** Keeps Vue from wrapping this object in a proxy, which could not reach its private fields. */
   get [Symbol.toStringTag](): string {
-    return 'Session'
+    return 'LockSession'
   }
 }
 

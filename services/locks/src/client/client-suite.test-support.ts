@@ -1,6 +1,6 @@
 // A suite whose client talks to three nodes over real sockets.
 
-import { LockClient, type Session } from '@quorate/client'
+import { LockClient, type LockSession } from '@quorate/client'
 import { suite, type Test } from 'uvu'
 import { Nodes } from '../server/service.test-support.ts'
 
@@ -30,5 +30,5 @@ export function clientSuite(name: string): Test<ClientContext> {
   return test
 }
 
-export const openSessions = ({ client }: ClientContext, count: number): Promise<Session[]> =>
+export const openSessions = ({ client }: ClientContext, count: number): Promise<LockSession[]> =>
   Promise.all(Array.from({ length: count }, () => client.openSession({ ttlMs: 60_000 })))

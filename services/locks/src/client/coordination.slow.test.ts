@@ -1,7 +1,7 @@
 // Elections, fencing, and listing and watching locks.
 
 import { setImmediate as turn } from 'node:timers/promises'
-import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
+import { Fence, LockClient, type LockSession, ServiceError, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server/internal'
 import { createStandIn } from '@quorate/test-support/stand-in'
 import { equal, is, ok, throws } from 'uvu/assert'
@@ -10,7 +10,7 @@ import { clientSuite, openSessions } from './client-suite.test-support.ts'
 const test = clientSuite('client coordination')
 
 test('observers of an election see each leader, and each change of its value', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
   const observed = context.client.observe('scheduler')
   const next = async (): Promise<string | null | undefined> => {
     const { value } = await observed.next()
@@ -40,7 +40,7 @@ test('observers of an election see each leader, and each change of its value', a
 })
 
 test('a fence and the service both reject the token of a former holder', async (context) => {
-  const [a] = (await openSessions(context, 1)) as [Session]
+  const [a] = (await openSessions(context, 1)) as [LockSession]
   const first = await a.acquire('file')
   const second = a.acquire('file')
 
@@ -67,7 +67,7 @@ test('a fence and the service both reject the token of a former holder', async (
 
 test('locks are listed in name order, and a watch reports every change', async (context) => {
   const { client } = context
-  const [a] = (await openSessions(context, 1)) as [Session]
+  const [a] = (await openSessions(context, 1)) as [LockSession]
   const names = Array.from({ length: 120 }, (_, i) => `seen/${String(i).padStart(3, '0')}`)
   await Promise.all(names.map((name) => a.acquire(shared(name))))
 
@@ -93,7 +93,7 @@ test('locks are listed in name order, and a watch reports every change', async (
 
 test('a watch reports the same values and releases as `get`', async (context) => {
   const { client } = context
-  const [a] = (await openSessions(context, 1)) as [Session]
+  const [a] = (await openSessions(context, 1)) as [LockSession]
   const lock = await a.acquire('shown')
   const watched = client.watch('shown')
   await watched.next()

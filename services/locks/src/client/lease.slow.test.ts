@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { Fence, LockClient, type Session } from '@quorate/client'
+import { Fence, LockClient, type LockSession } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
 import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -54,7 +54,7 @@ test('a session follows the default TTL, never has its lease shortened, and warn
     nodes.network.setFailureDetection(3, ms)
     await waitUntil(() => nodes.replica(1).status.failureDetectionMs === ms)
   }
-  const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
+  const renew = async ({ id }: LockSession) => (await nodes.submit('keepAlive', { session: id })).body
 
   // The default TTL is 2.5 times the failure detection time, plus a margin of 7 s.
   await setFailureDetection(8_000)

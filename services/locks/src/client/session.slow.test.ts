@@ -1,6 +1,6 @@
 // Sessions and their locks, on three nodes with real sockets.
 
-import { LockClient, permits, ServiceError, type Session, shared } from '@quorate/client'
+import { LockClient, type LockSession, permits, ServiceError, shared } from '@quorate/client'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is, ok } from 'uvu/assert'
 import { type ClientContext, clientSuite, openSessions, timeouts } from './client-suite.test-support.ts'
@@ -23,8 +23,8 @@ async function untilWaiting({ nodes }: ClientContext, lock: string, count = 1): 
 }
 
 test('a lock is released at the end of its block, and the next holder gets a higher token', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
-  let next: ReturnType<Session['acquire']>
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
+  let next: ReturnType<LockSession['acquire']>
   let first: number
 
   {
@@ -41,7 +41,7 @@ test('a lock is released at the end of its block, and the next holder gets a hig
 })
 
 test('tasks of the same session exclude each other', async (context) => {
-  const [session] = (await openSessions(context, 1)) as [Session]
+  const [session] = (await openSessions(context, 1)) as [LockSession]
   let holders = 0
   let holdersMax = 0
 
@@ -58,7 +58,7 @@ test('tasks of the same session exclude each other', async (context) => {
 })
 
 test('a request may combine exclusive and shared locks and permits', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
 
   await using both = await a.acquire(['10', shared('2'), permits('pool', 2, 3)])
 
@@ -71,7 +71,7 @@ test('a request may combine exclusive and shared locks and permits', async (cont
 })
 
 test('a request leaves the queue when it times out or its signal fires', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
 
   const held = await a.acquire('busy')
   is((await rejection(b.acquire('busy', { waitMs: 20 }))).code, 'timeout')
@@ -89,13 +89,13 @@ test('a request leaves the queue when it times out or its signal fires', async (
 })
 
 test('a call with an aborted signal acquires nothing', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
   is(await a.acquire('aborted', { signal: AbortSignal.abort('no') }).catch((error) => error), 'no')
   ok(await b.tryAcquire('aborted'))
 })
 
 test('many calls can share a signal without a warning', async (context) => {
-  const [session] = (await openSessions(context, 1)) as [Session]
+  const [session] = (await openSessions(context, 1)) as [LockSession]
   const warnings: Error[] = []
   const recordWarning = (warning: Error): void => void warnings.push(warning)
 
@@ -109,7 +109,7 @@ test('many calls can share a signal without a warning', async (context) => {
 })
 
 test('an owner can reenter its lock, but never waits for itself', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
   const owner = 'job'
 
   await a.acquire('x', { owner })
@@ -135,7 +135,7 @@ test('an owner can reenter its lock, but never waits for itself', async (context
 })
 
 test("when an operator takes a lock away, only that lock's signal fires", async (context) => {
-  const [a] = (await openSessions(context, 1)) as [Session]
+  const [a] = (await openSessions(context, 1)) as [LockSession]
   const taken = await a.acquire('taken')
   const kept = await a.acquire('kept')
   const lost = new Promise((resolve) => taken.signal.addEventListener('abort', resolve))
@@ -148,7 +148,7 @@ test("when an operator takes a lock away, only that lock's signal fires", async 
 })
 
 test('ending a session notifies its locks and its waiting calls', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  const [a, b] = (await openSessions(context, 2)) as [LockSession, LockSession]
   await b.acquire('waited for')
   const lock = await a.acquire('held')
   const waiting = rejection(a.acquire('waited for'))
@@ -166,7 +166,7 @@ test('ending a session notifies its locks and its waiting calls', async (context
 })
 
 test("other clients see a holder's value and a lock's named values", async (context) => {
-  const [a] = (await openSessions(context, 1)) as [Session]
+  const [a] = (await openSessions(context, 1)) as [LockSession]
   await using lock = await a.acquire('told', { value: 'first' })
 
   await lock.proclaim('second')

@@ -12,7 +12,7 @@ import {
   type ReadonlyLockState,
   type Request,
   requestKey,
-  type Session,
+  type SessionRecord,
   type Want,
 } from './state.ts'
 import { checkKind, type Draft, enqueue, findHold, lockOf, removeHolder } from './tables.ts'
@@ -152,7 +152,7 @@ export function giveUp(state: Draft, { session, id }: RequestName, ctx: LockCont
 export const locksOf = ({ wants }: Request): string[] => wants.map(({ lock }) => lock)
 
 /** @throws {Rejection} `session-ended` if the session does not exist or has expired */
-export function requireSession(state: Draft, id: string, ctx: LockContext): Session {
+export function requireSession(state: Draft, id: string, ctx: LockContext): SessionRecord {
   const session = typeof id === 'string' ? state.sessions.get(id) : undefined
   if (session !== undefined && !isExpired(state, id, ctx)) return session
   return reject('session-ended', 'The session has ended and has lost all its locks: open another one')
@@ -257,7 +257,12 @@ function checkMode(want: Want): void {
   }
 }
 
-function checkRequestLimits(state: Draft, { client }: Session, request: Request, ctx: LockContext): void {
+function checkRequestLimits(
+  state: Draft,
+  { client }: SessionRecord,
+  request: Request,
+  ctx: LockContext,
+): void {
   const { wants } = request
   const { locks } = state
   const { requestsPerSessionMax, locksMax } = state.settings

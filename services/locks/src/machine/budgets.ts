@@ -18,7 +18,7 @@ import {
   ownerKey,
   type Request,
   requestKey,
-  type Session,
+  type SessionRecord,
   tokenKey,
   unusedLock,
 } from './state.ts'
@@ -31,7 +31,7 @@ const clientFraction = 1 / 8
 export const estimateDelayBytes = (lock: string, client: string): number =>
   estimateRowBytes(lock, { ...unusedLock, delayedFor: client }) + estimateTimerBytes(lock, lock)
 
-export const estimateSessionBytes = (id: string, session: Session): number =>
+export const estimateSessionBytes = (id: string, session: SessionRecord): number =>
   estimateRowBytes(id, session) + estimateTimerBytes(id, id)
 
 /** Estimates the memory of a named value, including the lock record that it keeps alive. */

@@ -18,7 +18,7 @@ import {
 import type { LockContext, SessionEnd } from './events.ts'
 import { dropWaiter, grantNext, isExpired, sessionTimer } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
-import { type Request, requestKey, type Session } from './state.ts'
+import { type Request, requestKey, type SessionRecord } from './state.ts'
 import { type Draft, delayLock, listSessionRequests, removeHolder } from './tables.ts'
 
 export interface OpenSessionInput {
@@ -128,7 +128,7 @@ export const expire = (state: Draft, id: string, ctx: LockContext): void =>
 export function terminate(state: Draft, ctx: LockContext, id: string, reason: SessionEnd): void {
   ctx.allowGrowth()
 
-  const session = state.sessions.get(id) as Session
+  const session = state.sessions.get(id) as SessionRecord
   state.sessions.delete(id)
 
   // The lock delay applies only if the client did not close the session itself.
@@ -142,7 +142,7 @@ export function terminate(state: Draft, ctx: LockContext, id: string, reason: Se
 
 /** Removes an ended session's requests. A timer continues work that is too much for one log entry. */
 export function clearSession(state: Draft, id: string, ctx: LockContext): void {
-  const session = state.ended.get(id) as Session
+  const session = state.ended.get(id) as SessionRecord
   const { client, lockDelayMs } = session
 
   for (const request of listSessionRequests(state, id)) {
@@ -177,7 +177,7 @@ export function revoke(
 ): void {
   const { session, id } = request
   const sessions = state.sessions.has(session) ? state.sessions : state.ended
-  const record = sessions.get(session) as Session
+  const record = sessions.get(session) as SessionRecord
   sessions.set(session, { ...record, losses: record.losses + 1 })
 
   removeHolder(state, request)
@@ -222,7 +222,7 @@ function checkDuration(field: string, ms: number | null, { min, max, setting }: 
   }
 }
 
-function createSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
+function createSession(state: Draft, input: OpenSessionInput, ctx: LockContext): SessionRecord {
   const { client, application = null, lockDelayMs } = input
   const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
   for (const durationMs of [ttlMs, lockDelayMs]) {
@@ -245,7 +245,7 @@ function createSession(state: Draft, input: OpenSessionInput, ctx: LockContext):
   }
 }
 
-function checkSessionLimits(state: Draft, id: string, session: Session, ctx: LockContext): void {
+function checkSessionLimits(state: Draft, id: string, session: SessionRecord, ctx: LockContext): void {
   const { client } = session
   const { sessions, settings } = state
   const { sessionsMax, sessionsPerClientMax } = settings
@@ -259,4 +259,4 @@ function checkSessionLimits(state: Draft, id: string, session: Session, ctx: Loc
   checkBytes(state, client, estimateSessionBytes(id, session), ctx)
 }
 
-const leaseOf = ({ ttlMs, expiresAtMs }: Session): SessionLease => ({ ttlMs, expiresAtMs })
+const leaseOf = ({ ttlMs, expiresAtMs }: SessionRecord): SessionLease => ({ ttlMs, expiresAtMs })

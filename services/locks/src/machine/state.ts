@@ -9,7 +9,7 @@ import { type ReadonlyState, Table, type WithSettings } from '@quorate/core'
 import type { settings } from './settings.ts'
 
 /** A client's lease on everything that it holds and waits for. */
-export interface Session {
+export interface SessionRecord {
   readonly client: string
 
   /** The application and host that opened the session, as reported by the client, or `null`. */
@@ -181,10 +181,10 @@ export interface LockState {
   /** Number of waiting requests. */
   waiting: number
 
-  readonly sessions: Table<Session>
+  readonly sessions: Table<SessionRecord>
 
   /** Sessions that have ended, but whose requests have not all been removed yet. */
-  readonly ended: Table<Session>
+  readonly ended: Table<SessionRecord>
 
   readonly clients: Table<Client>
 
@@ -230,8 +230,8 @@ export const initialState = (): LockState => ({
   lastSequence: 0,
   lastRevision: 0,
   waiting: 0,
-  sessions: new Table<Session>(),
-  ended: new Table<Session>(),
+  sessions: new Table<SessionRecord>(),
+  ended: new Table<SessionRecord>(),
   clients: new Table<Client>(),
   bytes: 0,
   locks: new Table<Lock>(),

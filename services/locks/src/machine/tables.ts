@@ -16,7 +16,7 @@ import {
   type ReadonlyLockState,
   type Request,
   requestKey,
-  type Session,
+  type SessionRecord,
   tokenKey,
   unusedLock,
   type Want,
@@ -29,7 +29,7 @@ const keyOf = ({ session, id }: Request): string => requestKey(session, id)
 
 /** Charges a request's memory to its client, or refunds it if `delta` is -1. */
 function chargeRequest(state: Draft, { session, bytes }: Request, delta: 1 | -1): void {
-  const { client } = (state.sessions.get(session) ?? state.ended.get(session)) as Session
+  const { client } = (state.sessions.get(session) ?? state.ended.get(session)) as SessionRecord
   charge(state, client, delta * bytes)
 }
 

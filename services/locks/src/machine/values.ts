@@ -6,7 +6,7 @@ import { advanceGeneration, type RequestName, requireSession } from './acquire.t
 import { charge, checkBytes, estimateRequestBytes, estimateValueBytes } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
-import { type NamedValue, type Request, requestKey, type Session, valueKey } from './state.ts'
+import { type NamedValue, type Request, requestKey, type SessionRecord, valueKey } from './state.ts'
 import { type Draft, lockOf, storeLock } from './tables.ts'
 
 const valuesPerLockMax = 16
@@ -23,7 +23,7 @@ export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): 
   const request = { ...previous, value: input.value }
   request.bytes = estimateRequestBytes(request)
 
-  const { client } = state.sessions.get(input.session) as Session
+  const { client } = state.sessions.get(input.session) as SessionRecord
   const addedBytes = request.bytes - previous.bytes
   checkBytes(state, client, addedBytes, ctx)
   charge(state, client, addedBytes)
@@ -51,7 +51,7 @@ export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): 
   // Delete the old value first, so that it does not count against the limits for its replacement.
   deleteValue(state, lock, name)
   if (value !== null) {
-    const { client } = state.sessions.get(input.session) as Session
+    const { client } = state.sessions.get(input.session) as SessionRecord
     insertValue(state, lock, name, { client, value }, ctx)
   }
 }

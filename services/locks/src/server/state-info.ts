@@ -11,7 +11,7 @@ import {
   type ReadonlyLockState,
   type Request,
   requestKey,
-  type Session,
+  type SessionRecord,
   type Want,
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
@@ -103,7 +103,7 @@ function* showRequests(
 ): Iterable<RequestInfo> {
   for (const [, key] of keys.prefix(lockPrefix(lock), { limit })) {
     const request = requests.get(key) as Request
-    const { application } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
+    const { application } = (sessions.get(request.session) ?? ended.get(request.session)) as SessionRecord
     yield { ...showRequest(request, lock), application }
   }
 }

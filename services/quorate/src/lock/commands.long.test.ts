@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { LockClient, type Session } from '@quorate/client'
+import { LockClient, type LockSession } from '@quorate/client'
 import { Relay } from '@quorate/test-support/relay'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -25,7 +25,7 @@ interface Context {
   nodes: Nodes
   urls: readonly string[]
   client: LockClient
-  session: Session
+  session: LockSession
 }
 
 const test = suite<Context>('quorate lock')

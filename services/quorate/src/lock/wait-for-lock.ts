@@ -1,7 +1,7 @@
 // Waits for a lock on behalf of `quorate lock run` and `quorate lock elect`. Once the wait has started, it
 // survives outages, because scripts rarely retry a failed command.
 
-import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
+import { type Lock, type LockClient, type LockSession, ServiceError, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import type { Io } from '@quorate/server/internal/command-line'
 import { announceWait } from '@quorate/server/internal/commands'
@@ -28,7 +28,7 @@ export interface AcquireOptions {
 
 export interface AcquiredLock {
   readonly lock: Lock
-  readonly session: Session
+  readonly session: LockSession
 }
 
 const retryDelayMs = 1_000
@@ -37,7 +37,7 @@ const retryDelayMs = 1_000
  * Acquires a lock. It fails if no node responds at the start. If the session expires during a later outage,
  * it opens a new session, which joins the queue at the back.
  *
- * @throws the errors of `LockClient.openSession` and `Session.acquire`
+ * @throws the errors of `LockClient.openSession` and `LockSession.acquire`
  */
 export async function waitForLock(
   client: LockClient,
@@ -78,7 +78,11 @@ export async function waitForLock(
   }
 }
 
-function requestLock(session: Session, { want, value }: AcquireOptions, deadlineMs: number): Promise<Lock> {
+function requestLock(
+  session: LockSession,
+  { want, value }: AcquireOptions,
+  deadlineMs: number,
+): Promise<Lock> {
   const remainingMs = Math.max(0, Math.ceil(deadlineMs - performance.now()))
 
   const options: { waitMs?: number; value?: string } = {}
@@ -89,7 +93,7 @@ function requestLock(session: Session, { want, value }: AcquireOptions, deadline
 }
 
 /** Tells an expired session apart from one that an operator closed, after which the command must fail. */
-function hasExpired({ signal, safeUntilMs }: Session): boolean {
+function hasExpired({ signal, safeUntilMs }: LockSession): boolean {
   return signal.aborted && performance.now() >= safeUntilMs
 }
 
