@@ -21,9 +21,7 @@ export type QuorateErrorCode =
   | 'SessionExpired'
   /** This replica has no quorum, or is still catching up, so it cannot serve linearizable reads. */
   | 'NoQuorum'
-  /**
-   * `changeVoters` or `recover` would do harm, or cannot succeed in the current state. The message says why.
-   */
+  /** `changeVoters` or `recover` would do harm, or cannot currently succeed. The message says why. */
   | 'Rejected'
   /** The call's deadline passed. */
   | 'DeadlineExceeded'
@@ -70,9 +68,7 @@ export type QuorateErrorCode =
   | 'MachineChanged'
   /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such data. */
   | 'WrongMachine'
-  /**
-   * The group or the stored data has a newer version than this build supports, or than `replica.previous`.
-   */
+  /** The group or stored data has a newer version than this build supports, or than `replica.previous`. */
   | 'VersionTooNew'
   /** The version of the group or of the stored data is too old for this build, or for the command or read. */
   | 'VersionTooOld'
@@ -129,8 +125,7 @@ recognizeCopies(QuorateError, 'QuorateError')
  * caller of `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to
  * fail permanently, without further attempts.
  *
- * `code` and `data` are replicated state. The message is not, so it can change without a new version of the
- * machine.
+ * `code` and `data` are replicated state. The message is not, so it can change without a new machine version.
  *
  * Applications choose the codes. Three are reserved: `too-many-timers`, `too-many-effects` and `memory-full`.
  *

@@ -1,5 +1,4 @@
-// Values of another realm behave like our own. scripts/own-project.all.test.ts tries this with a real test
-// runner.
+// Values of another realm behave like our own. scripts/own-project.all.test.ts tries a real test runner.
 
 import { runInNewContext } from 'node:vm'
 import { suite } from 'uvu'

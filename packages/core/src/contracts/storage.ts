@@ -15,9 +15,7 @@ export interface ContractDisk {
   /** Simulates a crash of the process or a power failure. The open storage is not used afterwards. */
   crash(): Promise<void>
 
-  /**
-   * Returns the archived contents, oldest first, as `Storage.load` would. No storage is open during the call.
-   */
+  /** Returns the archived contents, oldest first, as `Storage.load` would. No storage is open meanwhile. */
   archives(): Promise<readonly Stored[]>
 
   /** Makes all later writes fail. Required if `abilities` includes `'fail'`. */
@@ -42,8 +40,7 @@ type Scenario = (disk: ContractDisk) => Promise<void>
 type Scenarios = Readonly<Record<string, Scenario>>
 
 /**
- * Returns tests for the guarantees of {@link Storage}, to run with any test framework. Each test uses its own
- * disk.
+ * Returns tests for the guarantees of {@link Storage}, for any test framework. Each test uses its own disk.
  *
  * ```ts
  * for (const { name, run } of storageContract(subject)) test(name, run)

@@ -22,9 +22,8 @@ import {
 
 export interface LogCheckOptions {
   /**
-   * Set this if a ring can break before its daemons have agreed on the members. No view shows such a ring, so
-   * any new ring may then be a merge, at which members can miss each other's first messages. Default:
-   * `false`.
+   * Set this if a ring can break before its daemons agree on the members. No view shows such a ring, so any
+   * new ring may then be a merge, at which members can miss each other's first messages. Default: `false`.
    */
   readonly hasHiddenRings?: boolean
 }
@@ -96,9 +95,7 @@ function isSorted(members: readonly Member[]): boolean {
   })
 }
 
-/**
- * The reason `node-lost` means that the ring is over, so no message follows until the next ring's view [6].
- */
+/** The reason `node-lost` means the ring is over, so no message follows until the next ring's view [6]. */
 function nodeLostViolations({ memberships }: ParsedLog): string[] {
   return memberships.flat().flatMap((stay) => {
     const { self, ring, endIndex } = stay

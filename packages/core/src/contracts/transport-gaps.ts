@@ -77,9 +77,7 @@ function findOrderedOwnMessages(stay: Stay, { stays }: RingHistory): Set<string>
   return new Set(ownMessages.map(({ key }) => key))
 }
 
-/**
- * A gap never hides a member's own messages, which it delivers before it learns that the ring is over [4].
- */
+/** A gap never hides a member's own messages, which it delivers before it learns the ring is over [4]. */
 function findMissedOwnMessages(stay: Stay, ring: RingHistory): string[] {
   const ownMessages = messagesIn(stay).filter(({ from }) => sameMember(from, stay.self))
   const flaws = findSenderGaps(ownMessages, ring.sent)
@@ -114,9 +112,7 @@ function findSenderGaps(messages: readonly LoggedMessage[], sent: SentMessages):
   return gaps
 }
 
-/**
- * Finds the first message that the other member delivered, and that `prefix` should contain but does not [4].
- */
+/** Finds the first message that the other member delivered and that `prefix` should contain but lacks [4]. */
 function findMissedMessage(prefix: Prefix, other: Prefix, ring: RingHistory): string[] {
   const [missed] = findUndelivered(prefix.stay, other.stay, ring)
   if (missed === undefined) return []
@@ -128,18 +124,14 @@ function findMissedMessage(prefix: Prefix, other: Prefix, ring: RingHistory): st
   )
   if (isSkipped) return [`missed ${missed.key}, which ${memberKey(other.stay.self)} delivered`]
 
-  // If each prefix has a message that the other member lacks, one of them has a gap, whichever message came
-  // first.
+  // If each prefix has a message that the other lacks, one of them has a gap, whichever message came first.
   const [extra] = findUndelivered(other.stay, prefix.stay, ring)
   if (extra === undefined || !prefixKeys.has(extra.key) || !other.messages.includes(missed)) return []
 
   return [`delivered ${extra.key} where ${memberKey(other.stay.self)} delivered ${missed.key}`]
 }
 
-/**
- * Returns the messages of `other` that `stay` lacks, except for those before its join [6] or lost at a merge
- * [5].
- */
+/** Returns `other`'s messages that `stay` lacks, except those before its join [6] or lost at a merge [5]. */
 function findUndelivered(stay: Stay, other: Stay, ring: RingHistory): LoggedMessage[] {
   const delivered = new Set(messagesIn(stay).map(({ key }) => key))
   const heardFrom = new Set<string>()

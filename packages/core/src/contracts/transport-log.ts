@@ -24,9 +24,8 @@ export interface MemberLog {
   readonly sent: readonly string[]
 
   /**
-   * For each message in `sent`, the number of events that the member had received when it sent the message,
-   * or a lower bound. Without these numbers, the checks must accept a gap anywhere in a ring that later
-   * broke.
+   * For each message in `sent`, the number of events that the member had received when it sent that message,
+   * or a lower bound. Without them, the checks must accept a gap anywhere in a ring that later broke.
    */
   readonly eventsBeforeSend?: readonly number[]
 }

@@ -3,9 +3,7 @@
 
 import type { Member, TransportEvent } from '../ports/transport.ts'
 
-/**
- * The membership of one process in one group. The process may run elsewhere, so all methods are asynchronous.
- */
+/** One process's membership in one group. The process may run elsewhere, so all methods are asynchronous. */
 export interface ContractMember {
   /** `Channel.self` right after the join. Later `up` events do not change this field. */
   readonly self: Member
@@ -69,9 +67,6 @@ export interface TransportContractSubject {
   /** Timeout for each wait, in milliseconds. Default: 60,000, which is only meant to detect hangs. */
   readonly waitMs?: number
 
-  /**
-   * Opens a cluster of `count` nodes with one vote each. Tests run one at a time, and each uses its own
-   * groups.
-   */
+  /** Opens a cluster of `count` nodes with one vote each. Tests run serially, each with its own groups. */
   open(count: number): Promise<ContractCluster>
 }

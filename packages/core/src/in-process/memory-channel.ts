@@ -171,8 +171,7 @@ export class MemoryChannel implements Channel, Client {
   quorumReported(quorum: RingQuorum): void {
     this.#unreadQuorum = quorum
 
-    // A joining process reads the report immediately, so that its first view says whether the ring is
-    // quorate.
+    // A joining process reads the report immediately, so its first view says whether the ring is quorate.
     if (this.#state !== 'up' || this.#options.quorum === 'before') this.readQuorum()
   }
 

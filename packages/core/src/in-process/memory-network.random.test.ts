@@ -166,9 +166,7 @@ class RandomRun {
     else this.#network.killProcess(member.self)
   }
 
-  /**
-   * Drains twice, because a member that joins during the first `drain` gets its events only in the second.
-   */
+  /** Drains twice, because a member that joins during the first `drain` gets events only in the second. */
   async #settle(): Promise<void> {
     this.#network.drain()
     await nextTurn()

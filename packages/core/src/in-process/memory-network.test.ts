@@ -2,8 +2,7 @@
 // (docs/internals/transport.md, "What is not promised").
 //
 // The members `a`, `b` and `c` run on nodes 1, 2 and 3. In the expected events, 'members [1,2]' is a view
-// caused by a membership change, 'ring [1,2]' is a view caused by a new ring, and a message appears as its
-// text.
+// caused by a membership change, 'ring [1,2]' is a view caused by a new ring, and messages appear as text.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'

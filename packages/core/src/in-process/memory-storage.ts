@@ -103,10 +103,7 @@ class MemoryStorage implements Storage {
     this.#error = error
   }
 
-  /**
-   * Completes one batch of writes per turn of the event loop. A write made by a callback joins the next
-   * batch.
-   */
+  /** Completes one batch of writes per event loop turn. A write made by a callback joins the next batch. */
   async #flush(): Promise<void> {
     while (this.#pending.length > 0) {
       await nextTurn()
@@ -160,9 +157,7 @@ export class DiskImage {
   /** Earlier contents that were archived, oldest first. */
   readonly archives: Stored[] = []
 
-  /**
-   * @throws {Error} if the write would leave a gap in the log or a snapshot, in which case nothing changes
-   */
+  /** @throws {Error} if the write would leave a gap in the log or a snapshot, and then nothing changes */
   apply(write: StorageWrite): void {
     const { start, entries } = this.#content
     const log = { start: start.index, end: start.index + entries.length }

@@ -3,9 +3,7 @@
 
 import type { HeldVote, VoteLock, VoteName, VoteWait } from '../ports/vote-lock.ts'
 
-/**
- * The callers waiting for one vote, oldest first. Each is represented by a function that grants it the vote.
- */
+/** The callers waiting for one vote, oldest first. Each is represented by a function that grants the vote. */
 type Waiters = Set<() => void>
 
 export class MemoryVoteLock implements VoteLock {

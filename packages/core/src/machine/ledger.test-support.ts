@@ -1,6 +1,5 @@
-// A fixture for tests of the replicated state. Its machine has a command for everything that a reducer can
-// do: change the state, use timers, events and randomness, reject its input, and break the rules in various
-// ways.
+// A fixture for tests of the replicated state. Its machine has a command for all that a reducer can do:
+// change the state, use timers, events and randomness, reject its input, and break the rules in various ways.
 
 import { Rejection } from '../errors.ts'
 import { defineMachine } from './define/define-machine.ts'
@@ -74,9 +73,7 @@ export const machine = defineMachine({
       state.items.push(frozenItem)
     },
 
-    /**
-     * Changes the state, the timers and the events, and then rejects, so that all of it must be rolled back.
-     */
+    /** Changes the state, the timers and the events, and then rejects, so all of it must be rolled back. */
     spoil(state, input: { code: string; by: number }, ctx) {
       state.total = -1
       for (const item of state.items) item.n = -1

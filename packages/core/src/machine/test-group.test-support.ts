@@ -1,5 +1,4 @@
-// The harness for tests of the replicated state. Test files subclass it to add shorthands for their own
-// machine.
+// The test harness for the replicated state. Test files subclass it to add shorthands for their own machine.
 
 import { is } from 'uvu/assert'
 import type { EntryBody } from '../model/entry.ts'
@@ -16,9 +15,7 @@ interface TestGroupOptions {
   readonly history?: HistoryLog
 }
 
-/**
- * Stands in for the protocol: numbers entries and commands, and applies them. The first entry must be a VIEW.
- */
+/** Stands in for the protocol: numbers and applies entries and commands. The first entry must be a VIEW. */
 export class TestGroup<State = unknown> {
   replicated: ReplicatedState<State>
   readonly #machine: Machine<State>
@@ -39,10 +36,7 @@ export class TestGroup<State = unknown> {
     return this.replicated.apply(this.replicated.index + 1, body, incarnation(self))
   }
 
-  /**
-   * Applies the next commands of a process as one entry. By default, the process has received all earlier
-   * outcomes.
-   */
+  /** Applies a process's next commands as one entry. By default, the process has all earlier outcomes. */
   applyCommands(batch: readonly Submitted[], parts: Omit<CommandParts, 'first'> = {}): Applied {
     const { origin = 1 } = parts
     const first = this.#nextSequenceNumbers.get(origin) ?? 1

@@ -79,10 +79,7 @@ export interface ViewBody {
   /** The clocks of the participants that vote. */
   readonly clocks: readonly VoterClock[]
 
-  /**
-   * Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas need the same
-   * setting.
-   */
+  /** Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas must agree. */
   readonly guard: boolean
 }
 
@@ -94,9 +91,7 @@ export interface CommandsBody {
   /** Index of the VIEW entry that opened the session. */
   readonly session: Index
 
-  /**
-   * Sequence number of the first command. An origin numbers its commands consecutively, even across sessions.
-   */
+  /** Sequence number of the first command. An origin numbers commands consecutively, even across sessions. */
   readonly first: number
 
   readonly count: number

@@ -38,8 +38,7 @@ declare const storeBrand: unique symbol
 
 /**
  * A random, non-zero 53-bit number that a process draws at startup, to distinguish itself from earlier
- * processes with the same node id and pid. Among a million processes, the chance of a collision is 1 in
- * 18,000.
+ * processes with the same node id and pid. Among a million processes, the collision chance is 1 in 18,000.
  */
 export type Incarnation = number & { readonly [incarnationBrand]: true }
 

@@ -23,16 +23,10 @@ export interface ReplicaTimeouts {
    */
   readonly collectionMsMax: number
 
-  /**
-   * How long a joiner waits for a chunk before it asks the next donor. The timeout grows on a slow network
-   * (R8.8).
-   */
+  /** How long a joiner waits for a chunk before asking the next donor. It grows on a slow network (R8.8). */
   readonly stallMs: number
 
-  /**
-   * How long a donor keeps an unused snapshot and the log after it. On a slow network, it keeps them longer
-   * (R8.8).
-   */
+  /** How long a donor keeps an unused snapshot and the log after it. It grows on a slow network (R8.8). */
   readonly snapshotIdleMs: number
 
   /**

@@ -1,8 +1,7 @@
 // The protocol and machine versions that a group runs (docs/protocol/versions.md).
 //
 // Along with the machine's version, the log records the *names* of its commands, timers, effects and indexes.
-// A build that has different names for the same version must have changed the machine without raising the
-// version.
+// A build with other names for the same version must have changed the machine without raising the version.
 
 /** The versions that a group has agreed to run (R5.33). */
 export interface Versions {

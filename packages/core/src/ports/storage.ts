@@ -48,8 +48,7 @@ export interface StorageWrite {
 
   /**
    * A chunk of a new snapshot. A write with a chunk has no other fields. Offset 0 discards any incomplete
-   * snapshot and starts over. An incomplete snapshot survives all other writes, even `archive`, but not a
-   * restart.
+   * snapshot. An incomplete snapshot survives all other writes, even `archive`, but not a restart.
    */
   readonly chunk?: SnapshotChunk
 
@@ -125,15 +124,11 @@ export interface Stored {
  *
  * 1. **Atomic.** After a crash, each write has been applied either completely or not at all.
  * 2. **In order.** If a write survives a crash, so do all earlier writes.
- * 3. **Durable.** Once `done` is called without an error, the write survives any crash, including a power
- *    failure.
+ * 3. **Durable.** Once `done` is called without an error, the write survives any crash, even a power failure.
  * 4. **No silent errors.** A write that fails calls `done` with the error, and so does every later write.
  */
 export interface Storage {
-  /**
-   * Returns the content, or `null` if nothing was ever written. A replica calls this once, before the first
-   * write.
-   */
+  /** Returns the content, or `null` if nothing was ever written. A replica calls it once, before writing. */
   load(): Promise<Stored | null>
 
   /**

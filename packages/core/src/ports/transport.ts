@@ -27,9 +27,7 @@ export interface View {
   /** All members, including this one, sorted by node id and pid. */
   readonly members: readonly Member[]
 
-  /**
-   * Members of the previous view that are missing in this one, and why. A membership's first view has none.
-   */
+  /** Members of the previous view missing from this one, and why. A membership's first view has none. */
   readonly left: readonly Departed[]
 
   /** The current ring. While a new ring is forming, views still name the old one. */
@@ -129,10 +127,7 @@ export interface Connections {
 /** An event of the direct channel. It has no order relative to the group's events. */
 export type DirectEvent = DirectDelivery | Connections
 
-/**
- * Receives the events of the direct channel. It is never called while another listener of the same `Channel`
- * runs.
- */
+/** Receives the direct channel's events. Never called while another listener of the same `Channel` runs. */
 export type DirectListener = (event: DirectEvent) => void
 
 /**

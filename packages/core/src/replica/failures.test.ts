@@ -273,9 +273,7 @@ test(
 // While a channel closes, it still sends the messages that it has accepted. It may then report room for more
 // messages, and the replica must ignore this.
 
-/**
- * A transport that accepts no messages while it is `full`. When a channel closes, the transport reports room.
- */
+/** A transport that accepts no messages while `full`. When a channel closes, the transport reports room. */
 class BusyTransport implements Transport {
   full = false
   rejected = 0

@@ -207,8 +207,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Returns the next times at which a timer of the machine fires, in milliseconds since 1970. The list is
-   * empty if no timer with this key is scheduled, or if the next time of its cron expression is not known
-   * yet.
+   * empty if no timer with this key is scheduled, or if its cron expression's next time is not known yet.
    *
    * ```ts
    * const [next] = replica.timesOf('backup')
@@ -255,9 +254,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * await replica.with({ deadlineMs: 500 }).submit.add(5)
    * ```
    *
-   * With `idempotency`, it is safe to retry such a command through any replica, because every retry gets the
-   * outcome of the original. The command can then also fail with `KeyReused`, `TooManyKeys` or
-   * `CommandExpired`.
+   * With `idempotency`, such a command is safe to retry through any replica, because every retry gets the
+   * original outcome. The command can then also fail with `KeyReused`, `TooManyKeys` or `CommandExpired`.
    *
    * ```ts
    * await replica.with({ idempotency: { client: 'ann', key: order.id } }).submit.add(5)
@@ -421,9 +419,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * At that point `signal` fires, and `lead` must stop its work. The replica remains the leader if `lead`
    * returns early, but if `lead` throws, it gives up the leadership and emits the `leading-failed` warning.
    *
-   * A leader runs only the functions that were passed to its own replica, so pass the same functions on every
-   * replica. During an upgrade, `lead` runs only while the group's state has the shape of this version (see
-   * `previous`).
+   * A leader runs only the functions passed to its own replica, so pass the same functions on every replica.
+   * During an upgrade, `lead` runs only while the state has this version's shape (see `previous`).
    */
   whileLeading(lead: (term: Term) => unknown): () => Promise<void> {
     this.#runtime.checkOpen()

@@ -1,8 +1,7 @@
 // Converts between the body of a log entry and its *payload*, the bytes that are stored and transferred.
 //
 // Every version must produce exactly the same bytes (R4.4), because each replica encodes the VIEW entries
-// itself and hashes all payloads into the log's chain. Never change a format here; add a new entry type
-// instead.
+// itself and hashes all payloads into the log's chain. Never change a format here; add a new entry type.
 
 import { QuorateError } from '../errors.ts'
 import type { Chain, ClockBody, CommandsBody, Entry, EntryBody, TickBody, ViewBody } from '../model/entry.ts'

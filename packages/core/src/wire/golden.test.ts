@@ -1,7 +1,6 @@
 // Compares the wire format and the log format byte for byte with the files in golden/. Members of different
-// builds must understand each other. They must also encode VIEW entries as the same bytes (R4.4), because
-// members compare hashes of their logs. golden/README.md says how to add a file, and which files must not
-// change.
+// builds must understand each other. They must also encode VIEW entries identically (R4.4), because members
+// compare hashes of their logs. golden/README.md says how to add a file, and which ones must not change.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { suite } from 'uvu'

@@ -188,9 +188,7 @@ interface InvalidField {
 
   readonly invalid: unknown
 
-  /**
-   * A similar value that must be accepted, which proves that the case hits the field and rule that it means.
-   */
+  /** A similar value that must be accepted, which proves that the case hits the intended field and rule. */
   readonly valid: unknown
 }
 

@@ -61,9 +61,7 @@ export function encodeMessage(sender: Sender, message: Message): Uint8Array {
   return bytes
 }
 
-/**
- * Decodes a message. The result shares memory with `bytes`, so the caller must not change them afterwards.
- */
+/** Decodes a message. The result shares memory with `bytes`, so the caller must not change them later. */
 export function decodeMessage(bytes: Uint8Array): DecodeResult {
   const header = readHeader(bytes)
   if (typeof header === 'string') return { ok: false, reason: header }

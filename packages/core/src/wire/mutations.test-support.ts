@@ -11,15 +11,10 @@ import { pack, unpack } from './msgpack.ts'
 
 type Choose = ReturnType<typeof choiceFrom>
 
-/**
- * Returns a damaged message, and may modify `bytes` in place. `originals` are other messages to borrow from.
- */
+/** Returns a damaged message, and may modify `bytes`. `originals` are other messages to borrow from. */
 type Mutation = (bytes: Uint8Array, choose: Choose, originals: readonly Uint8Array[]) => Uint8Array
 
-/**
- * First bytes of MessagePack values that may break a decoder, such as long arrays, extensions and 64-bit
- * integers.
- */
+/** MessagePack markers that may break a decoder, such as for long arrays, extensions and 64-bit integers. */
 const riskyTypeBytes = [
   0x00, 0x7f, 0x80, 0x90, 0x9f, 0xc0, 0xc1, 0xc6, 0xc7, 0xc9, 0xcb, 0xcf, 0xd3, 0xd4, 0xdc, 0xdd, 0xdf, 0xff,
 ]

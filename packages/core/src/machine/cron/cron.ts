@@ -11,9 +11,7 @@ import { type CronTimesOptions, cronProblem, timesOfCron } from './expression.ts
 /** The policy for times at which the group could not run the timer. See `CronWhen.missed`. */
 export type MissedRuns = 'skip' | 'once' | 'all'
 
-/**
- * The replicated state of a cron timer. All times are in milliseconds since 1970, like `Context.timeOfDay`.
- */
+/** A cron timer's replicated state. All times are in milliseconds since 1970, like `Context.timeOfDay`. */
 export interface CronSchedule {
   readonly expression: string
   readonly timeZone: string

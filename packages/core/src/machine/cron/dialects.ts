@@ -58,9 +58,7 @@ const jenkinsHash = /(^|,)H($|[(/,])/
 const calendarEvent =
   /^(?:([a-z][a-z,.-]*) +)?(?:(?:([\d*,./]+)-)?([\d*,./]+)-([\d*,./]+) +)?([\d*,./]+):([\d*,./]+)(?::([\d*,./]+))?$/i
 
-/**
- * Explains why an expression seems to be in another dialect. Ordinary syntax errors are left to the parser.
- */
+/** Explains why an expression seems to use another dialect. Ordinary syntax errors are left to the parser. */
 export function findDialectProblem(expression: string, timeZone: string): Problem {
   const text = expression.trim()
   const withoutAwsWrapper = text.replace(/^cron\((.*)\)$/, '$1')

@@ -77,9 +77,7 @@ function parseCron(expression: string, timeZone: string): Cron {
   return new Cron(expression, { ...timeZoneOptions(timeZone), mode: '5-part' })
 }
 
-/**
- * With these options, `0 2,14 * * *` fires twice a day even when the clocks change, as it does in Unix cron.
- */
+/** With these options, `0 2,14 * * *` fires twice a day even when the clocks change, as in Unix cron. */
 function timeZoneOptions(timeZone: string): CronOptions {
   return { timezone: timeZone, fixedTimeRule: 'no-wildcard' }
 }

@@ -5,8 +5,7 @@
 // a scalar, a packed value, or the head of a container. If a chunk ends within a token, the decoder keeps
 // that token's bytes and tries again when more have arrived.
 //
-// format.ts defines kinds and heads. A packed value is a table's value that stays encoded until it is first
-// read.
+// format.ts defines kinds and heads. A packed value is a table's value that stays encoded until first read.
 
 import { freeze } from 'immer'
 import { EntryHash } from '../tables/entry-hash.ts'

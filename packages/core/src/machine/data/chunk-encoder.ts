@@ -25,17 +25,12 @@ export class ChunkEncoder {
   /** Outermost first. */
   readonly #openContainers: OpenContainer[]
 
-  /**
-   * Bytes that were encoded but not yet returned. A long string is encoded whole, and may fill several
-   * chunks.
-   */
+  /** Bytes encoded but not yet returned. A long string is encoded whole, and may fill several chunks. */
   #buffered: Uint8Array = new Uint8Array(0)
 
   #error: unknown = null
 
-  /**
-   * @param value anything that `encode` accepts, which may also contain tables. It must not change afterwards
-   */
+  /** @param value anything `encode` accepts, which may also contain tables. It must not change afterwards */
   constructor(value: unknown) {
     // Treat the value as the only item of a container without a head.
     const root = [value].values()

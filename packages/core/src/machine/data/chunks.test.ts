@@ -248,8 +248,7 @@ test('a damaged count or length allocates no memory for bytes that have not arri
       decoder.add(Uint8Array.from(chunk))
     }
 
-    // Strings and bytes also receive some zeros. Containers do not, because an object would reject zeros as
-    // keys.
+    // Strings and bytes also get some zeros. Containers do not, because an object would reject zeros as keys.
     if (kind < 0x8b) decoder.add(new Uint8Array(1000))
 
     const { heapUsed, arrayBuffers } = process.memoryUsage()

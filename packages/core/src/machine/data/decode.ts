@@ -103,10 +103,7 @@ export function throwUnknownKind(kind: number): never {
   throwMalformed(`no value starts with ${kind}`)
 }
 
-/**
- * Sets an own property, even if it is named `__proto__`, where an assignment would change the object's
- * prototype.
- */
+/** Sets an own property, even if it is named `__proto__`, where an assignment would change the prototype. */
 export function setProperty(object: Record<string, unknown>, key: string, value: unknown): void {
   if (key === '__proto__') {
     Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })

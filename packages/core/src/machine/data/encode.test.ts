@@ -88,8 +88,7 @@ test('a damaged count does not exhaust memory', () => {
 })
 
 test('nested bigints are rejected without exhausting the stack', () => {
-  // 0x88 starts a bigint. Its digits should follow as a string, but here each one is followed by another
-  // bigint.
+  // 0x88 starts a bigint. Its digits should follow as a string, but here each is followed by another bigint.
   const error = errorOf(() => decode(new Uint8Array(100_000).fill(0x88)))
   assert.match(error.message, /a bigint has no digits/)
 })

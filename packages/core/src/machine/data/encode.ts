@@ -23,10 +23,7 @@ export function encode(value: unknown): Uint8Array {
   return encodeAll([value])
 }
 
-/**
- * Encodes several values back to back, leaving the first `prefixBytes` bytes of the result for the caller to
- * fill.
- */
+/** Encodes several values back to back, leaving the result's first `prefixBytes` bytes for the caller. */
 export function encodeAll(values: readonly unknown[], prefixBytes = 0): Uint8Array {
   writer.reset(prefixBytes)
 
@@ -97,9 +94,7 @@ function writePlainObject(object: Record<string, unknown>): void {
   }
 }
 
-/**
- * Writes a value inside a container. `pathKey` is not written, and only locates the value in error messages.
- */
+/** Writes a value inside a container. `pathKey` is not written. It only locates the value in errors. */
 function writeChild(pathKey: unknown, value: unknown): void {
   writer.path.push(pathKey)
   writeValue(value)

@@ -58,9 +58,7 @@ export class TableJournal extends Journal {
   }
 }
 
-/**
- * Whether `new Table()` is allowed right now. Reducers cannot create tables, but `initial` and `migrate` can.
- */
+/** Whether `new Table()` is allowed now. Reducers cannot create tables, but `initial` and `migrate` can. */
 export function mayCreateTable(): boolean {
   return isTableCreationAllowed
 }

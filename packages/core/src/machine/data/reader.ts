@@ -20,9 +20,7 @@ const stringCacheSize = 1024
 const stringCache: string[] = new Array(stringCacheSize).fill('')
 
 export class Reader {
-  /**
-   * After a read ran past the end of the input, a lower bound on the number of missing bytes. Otherwise 0.
-   */
+  /** After a read ran past the end of the input, a lower bound on the missing bytes. Otherwise 0. */
   missingBytes = 0
 
   readonly #bytes: Buffer
@@ -74,10 +72,7 @@ export class Reader {
     return this.#bytes[this.#advance(1)] as number
   }
 
-  /**
-   * Reads a length or a count in LEB128: seven bits per byte, with the top bit set on every byte but the
-   * last.
-   */
+  /** Reads a length or a count in LEB128: seven bits per byte, with the top bit set on all but the last. */
   readLength(): number {
     let length = 0
     for (let shift = 0; shift < 32; shift += 7) {

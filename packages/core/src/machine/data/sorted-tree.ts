@@ -87,8 +87,7 @@ function descendToEntries(a: TreeCursor, b: TreeCursor): void {
       continue
     }
 
-    // Enter the larger node, because the smaller one may be a descendant of it, and can then still be
-    // skipped.
+    // Enter the larger node, because the smaller one may be its descendant, and can then still be skipped.
     const sizeA = a.node?.size() ?? -1
     const sizeB = b.node?.size() ?? -1
     if (sizeA > sizeB) a.enterNode()

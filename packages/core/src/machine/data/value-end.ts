@@ -3,9 +3,7 @@
 
 import { depthMax, firstContainer, firstTag, tag } from './format.ts'
 
-/**
- * Returned if bytes are missing or corrupt, and for bigints and tables, which only the decoder can validate.
- */
+/** Returned for missing or corrupt bytes, and for bigints and tables, which only the decoder validates. */
 export const unknownEnd = -1
 
 /** A length or count that takes more bytes than this is corrupt. */

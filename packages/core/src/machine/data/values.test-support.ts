@@ -9,10 +9,7 @@ export const withOwnProto: object = JSON.parse('{"__proto__": 1}')
 /** An object without a prototype. */
 export const bare: object = Object.assign(Object.create(null), { toString: 1 })
 
-/**
- * Values that the encoder accepts. Neighbours such as 127 and 128 lie on either side of a threshold in the
- * encoder.
- */
+/** Values that the encoder accepts. Neighbours such as 127 and 128 lie on either side of its thresholds. */
 export const values: readonly unknown[] = [
   undefined,
   null,

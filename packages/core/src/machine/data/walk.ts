@@ -183,8 +183,7 @@ export class Walk {
     this.#hashCharacters(tag.string, value)
     if (!this.#isCopying || value.length < slicedLengthMin) return value
 
-    // Detach the string from any parent. `join` writes a new string, whereas `+` would only refer to its
-    // parts.
+    // Detach the string from any parent. `join` writes a new string, whereas `+` only refers to its parts.
     return [value[0], value.slice(1)].join('')
   }
 

@@ -1,6 +1,5 @@
 // The low-level half of the encoder, shared by `encode` and `ChunkEncoder`. A writer appends scalars and the
-// heads of containers (see format.ts) to a growing buffer, and leaves it to its caller to traverse the
-// containers.
+// heads of containers (see format.ts) to a growing buffer, and lets its caller traverse the containers.
 
 import { QuorateError } from '../../errors.ts'
 import { localPrototype } from '../../realms.ts'

@@ -153,8 +153,7 @@ test('readers see the initial state of a part that the group does not have yet',
   const upgraded = await open(second, 1)
   const jobsPart = upgraded.part('jobs')
 
-  // These selectors run again after each entry. If one threw an error, the uncaught exception would kill the
-  // process.
+  // These selectors run again after each entry. If one threw, the uncaught exception would kill the process.
   jobsPart.subscribe(
     ({ done }) => done.size,
     (size) => is(size, 0),

@@ -64,8 +64,7 @@ type FullNames<All> = {
 }[keyof All & string]
 
 /**
- * Combines machines into one. A single replica then runs all of them, with one group, one log and one data
- * directory.
+ * Combines machines into one. One replica then runs them all, with one group, one log and one data directory.
  *
  * ```ts
  * const first = combine({ name: 'services', version: 1, parts: { locks } })
@@ -183,9 +182,7 @@ function combineRejections(parts: readonly PartAdapter[]): Machine['rejections']
   return Object.freeze([...new Set(codeLists.flat())])
 }
 
-/**
- * Uses the highest value of each limit, except for `timersPerEntryMax`, whose job is to keep entries short.
- */
+/** Uses the highest value of each limit, except for `timersPerEntryMax`, which must keep entries short. */
 function combineLimits(partLimits: readonly MachineLimits[]): MachineLimits {
   const highest = (name: keyof MachineLimits) => Math.max(...partLimits.map((limits) => limits[name] ?? 0))
   const combined = {

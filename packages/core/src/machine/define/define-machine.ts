@@ -163,8 +163,7 @@ export interface DefinedMachine<
   readonly previous: Previous
 
   /**
-   * The definition without `version`, `previous` and `migrate`. The next version can reuse what stays the
-   * same:
+   * The definition without `version`, `previous` and `migrate`. The next version can reuse what is unchanged:
    *
    * ```ts
    * defineMachine({ ...v1.definition, version: 2, previous: v1, reducers: { ...v1.definition.reducers, double } })
@@ -189,8 +188,7 @@ export interface DefinedMachine<
 type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
 
 /**
- * The function behind one command. It changes `state` in place, as an immer draft, and returns the command's
- * result.
+ * A command's function. It changes `state` in place, as an immer draft, and returns the command's result.
  *
  * ```ts
  * withdraw(state, amount: number, ctx) {
@@ -209,8 +207,7 @@ type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
  *   that changes;
  * - replaces a Date or Uint8Array in the state instead of modifying it;
  * - copies a module-level object before putting it into the state: `state.form = { ...emptyForm }`;
- * - avoids or rounds what may differ between versions of Node.js: `Math.sin`, `Math.pow`, locales, time
- *   zones.
+ * - avoids or rounds what may differ between Node.js versions: `Math.sin`, `Math.pow`, locales, time zones.
  */
 export type Reducer<
   State,
@@ -331,8 +328,7 @@ export interface MachineDefinition<
 
   /**
    * Work that happens outside the log, such as running a shell command or calling another service. A reducer
-   * starts an effect with `context.start`, and one of the replicas that called `replica.perform` carries it
-   * out.
+   * starts an effect with `context.start`, and a replica that called `replica.perform` carries it out.
    *
    * Define `effects` above `reducers`, so that the compiler can check the reducers' calls to `start`.
    */

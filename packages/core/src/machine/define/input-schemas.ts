@@ -53,8 +53,7 @@ export function createInputParser(
  * Validates an input and returns the schema's output.
  *
  * @param command the command's name, for error messages
- * @throws {QuorateError} `InvalidInput` if the schema rejects the input, or `BadOption` if it returns a
- * promise
+ * @throws {QuorateError} `InvalidInput` if the schema rejects the input; `BadOption` if it returns a promise
  */
 export function parseInput(schema: Schema, command: string, input: unknown): unknown {
   const result = schema['~standard'].validate(input)

@@ -1,6 +1,5 @@
 // Helpers for machines that give each client a storage quota. The group limits the estimated size of its
-// whole state (R10.11), and these functions let a machine base its quotas on the same estimate and the same
-// limit.
+// whole state (R10.11), and these functions let a machine base its quotas on the same estimate and limit.
 
 import { encode } from '../data/encode.ts'
 import { estimateBytes } from '../data/size.ts'

@@ -1,6 +1,5 @@
 // The calls that a machine must not make, each with a hint on what to do instead. To forbid another call, add
-// it to one of these lists. global-traps.ts enforces `forbiddenGlobals`, and module-traps.ts enforces the
-// rest.
+// it to one of the lists. global-traps.ts enforces `forbiddenGlobals`, and module-traps.ts enforces the rest.
 
 type Topic =
   | 'time'
@@ -28,10 +27,7 @@ export const hints: Readonly<Record<Topic, string>> = {
   locale: "it depends on the node's locale. Compare with < and >, and format values outside of reducers",
 }
 
-/**
- * Members of an object, listed by name or matched by a pattern. `label` stands for the object in error
- * messages.
- */
+/** Members of an object, listed by name or matched by a pattern. `label` stands for the object in errors. */
 export type MemberRule<Names = readonly string[] | RegExp> = readonly [
   object: object,
   label: string,
@@ -72,9 +68,7 @@ export const forbiddenGlobals: readonly MemberRule[] = [
   ...listTemporalRules(),
 ]
 
-/**
- * Matches functions but not classes, because replacing a class would break `object.constructor === Class`.
- */
+/** Matches functions but not classes, since replacing a class would break `object.constructor === Class`. */
 const allFunctions = /^[a-z_]/
 
 /** Includes signing, which is randomized for some types of key, such as EC keys. */

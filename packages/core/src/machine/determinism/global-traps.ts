@@ -42,10 +42,7 @@ const consoleMethods = [
 const RealDate = Date
 const realParse = Date.parse
 
-/**
- * An ISO date without a time, such as `2020-02-03`. It is parsed as UTC, unless a space precedes or follows
- * it.
- */
+/** An ISO date without a time, such as `2020-02-03`. It is parsed as UTC, unless a space is next to it. */
 const isoDateOnly = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/
 
 /** A trailing zone name or UTC offset, optionally followed by a comment in parentheses. */
@@ -57,8 +54,7 @@ export function createGlobalTraps(guard: Guard): Trap[] {
     ...forbiddenGlobals.flatMap((rule) => createFunctionTraps(rule, guard)),
     ...consoleMethods.map((method) => createExemption(console, method, guard)),
 
-    // Node.js itself emits warnings, for example about deprecated functions, and does so via
-    // `process.nextTick`.
+    // Node.js itself emits warnings, for example about deprecated functions, via `process.nextTick`.
     createExemption(process, 'emitWarning', guard),
   ]
 }

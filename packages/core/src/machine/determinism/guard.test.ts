@@ -266,10 +266,7 @@ const machine = defineMachine({
   },
 })
 
-/**
- * True if `gamble` fails in a group with this value of `guard`. The replica's own `guard` has the opposite
- * value.
- */
+/** True if `gamble` fails in a group with this `guard`. The replica's own `guard` is the opposite. */
 function gambleFails(guard: boolean): boolean {
   const replicated = new ReplicatedState(machine, { guard: !guard })
   replicated.apply(1, view({ participants: [member(1)], guard }), own)

@@ -1,7 +1,6 @@
 // Permanent traps, which wrap the functions of Node's built-in modules, such as `fs`. There are hundreds of
 // those, too many to replace every time a machine runs, so the wrappers stay in place and let every call
-// through unless a machine is running. Only Quorate's own processes install them (see `trapModules` in
-// guard.ts).
+// through unless a machine is running. Only Quorate's processes install them (see `trapModules` in guard.ts).
 
 import { forbiddenExports, forbiddenMethods, forbiddenProperties, hints } from './forbidden-calls.ts'
 

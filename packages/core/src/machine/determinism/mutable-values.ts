@@ -6,8 +6,7 @@
 // To detect writes, we back up each mutable before a reducer receives it, and compare the two when the
 // reducer finishes. A reducer can receive a mutable in two ways:
 // - From the draft. Immer looks up the `immerable` symbol on every object that it hands out, so the state's
-//   mutables have a getter for that symbol. Other mutables, such as those in the input, may be modified
-//   freely.
+//   mutables have a getter for it. Other mutables, such as those in the input, may be changed freely.
 // - From a table, which calls `backUpMutables` on the values that it returns.
 //
 // The check misses a byte array that a reducer obtains through immer's `original()`.

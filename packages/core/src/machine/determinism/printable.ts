@@ -16,10 +16,7 @@ export function toPrintable(method: string, args: readonly unknown[]): unknown[]
 class ArgumentCopier {
   readonly #consoleMethod: string
 
-  /**
-   * The copy of each visited object. A copy is registered before it is filled, so that cycles lead back to
-   * it.
-   */
+  /** Each visited object's copy. It is registered before it is filled, so that cycles lead back to it. */
   readonly #copies = new Map<object, object>()
 
   constructor(consoleMethod: string) {

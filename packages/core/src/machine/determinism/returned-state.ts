@@ -1,6 +1,5 @@
 // Detects a reducer that is written in the style of Redux: `(state) => ({ ...state, n: state.n + 1 })`. In
-// Quorate, the return value is only the command's result, so such a reducer would succeed without changing
-// anything.
+// Quorate, the return value is only the command's result, so such a reducer would succeed and change nothing.
 //
 // The result alone does not prove the mistake, because a query may well return an object with the same fields
 // as the state. We therefore check only reducers whose source code spreads their first parameter.

@@ -1,5 +1,4 @@
-// The replicated part of effects: which process performs each one, and which outcome its `done` function
-// receives.
+// The replicated part of effects: which process performs each one, and which outcome its `done` receives.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -64,9 +63,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
     this.members(1, 2, 3)
   }
 
-  /**
-   * The outcomes that `done` received for `run`, as 'JOB RESULT', or as 'JOB STATUS' if there is no result.
-   */
+  /** The outcomes that `done` received for `run`, as 'JOB RESULT', or as 'JOB STATUS' without a result. */
   get outcomes(): readonly string[] {
     return this.replicated.state.outcomes
   }

@@ -56,9 +56,7 @@ export interface SavedEffects {
 
 const noEffects: SavedEffects = { started: 0, effects: [], workers: [], nodes: noNodes }
 
-/**
- * Maximum `concurrency` of an offer. It is limited because each assignment costs CPU time on every replica.
- */
+/** Maximum `concurrency` of an offer. It is limited since each assignment costs CPU time on every replica. */
 export const concurrencyMax = 1000
 
 const errorLengthMax = 1_000
@@ -356,9 +354,7 @@ export class Effects {
     }
   }
 
-  /**
-   * Ends an effect that gets no retry. A reserved effect never ends, and waits for its next worker instead.
-   */
+  /** Ends an effect that gets no retry. A reserved effect never ends, but waits for its next worker. */
   #finishLastAttempt(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
     if (isReserved(effect.name)) {
       this.#requeue(effect, nowMs)
@@ -482,9 +478,7 @@ function decodeDoneInput({ effect, outcome }: EndedEffect): readonly unknown[] {
   return [decode(effect.input), decode(outcome)]
 }
 
-/**
- * Explains why an attempt was unsuccessful. The outcome comes from a command, so `error` may have any type.
- */
+/** Explains why an attempt did not succeed. The outcome comes from a command, so `error` may be anything. */
 function describeFailure(outcome: EffectOutcome): string {
   if (outcome.status === 'failed' && typeof outcome.error === 'string') {
     return outcome.error.slice(0, errorLengthMax)

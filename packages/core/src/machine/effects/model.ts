@@ -72,9 +72,7 @@ export interface OfferedEffect extends Pick<Effect, 'attemptsIfLost'> {
   readonly concurrency: number
 }
 
-/**
- * The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease.
- */
+/** The input of `$offer`. An offer replaces the same process's last one, and renews the process's lease. */
 export interface Offer {
   /** The requested TTL. A renewal never shortens a lease that was already granted. */
   readonly leaseMs: number

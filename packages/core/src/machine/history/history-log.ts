@@ -199,10 +199,7 @@ export class HistoryLog {
 
   // ---- Reading
 
-  /**
-   * Returns the position in `entries` of the first entry after a log index, or `entries.length` if there is
-   * none.
-   */
+  /** Returns the position in `entries` of the first entry after a log index, or else `entries.length`. */
   findPositionAfter(index: Index): number {
     let low = 0
     let high = this.entries.length

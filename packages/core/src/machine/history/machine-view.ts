@@ -28,10 +28,7 @@ export interface ParsedCommand {
 
   readonly variants: readonly InputVariant[]
 
-  /**
-   * Returns the error to report if the group runs a version that has no variant. `null` if that cannot
-   * happen.
-   */
+  /** Returns the error to use if the group runs a version without a variant. `null` if that cannot happen. */
   readonly versionError: ((groupVersion: number) => unknown) | null
 }
 
@@ -56,9 +53,7 @@ export class MachineView {
   /** Cached because `subscribe` would report a new object as a change. */
   #initial: unknown
 
-  /**
-   * Maps an older version's states and settings to what this view shows instead. Cached for the same reason.
-   */
+  /** Maps an older version's states and settings to what this view shows. Cached for the same reason. */
   readonly #adapted = new WeakMap<object, unknown>()
 
   constructor(latest: Machine, machine: Machine = latest, part: string | null = null) {
@@ -225,8 +220,7 @@ export class MachineView {
   /**
    * Parses a command's input for every version that might apply it (see input-variants.ts).
    *
-   * @param isCurrent whether the group is known to run `groupVersion` right now, rather than possibly a later
-   * version
+   * @param isCurrent whether the group is known to run `groupVersion` now, rather than possibly a later one
    * @param isParsed see `SubmitOptions.isParsed`
    * @throws {QuorateError} `InvalidInput`, `VersionTooOld` or `VersionTooNew`
    */
@@ -280,9 +274,7 @@ export class MachineView {
     return view.#versionError(`${subject} '${this.prefix}${command}'`, groupVersion)
   }
 
-  /**
-   * Finds the view whose version decides whether a command can run, and the command's name within that view.
-   */
+  /** Finds the view whose version decides whether a command can run, and the command's name in that view. */
   #resolveCommand(command: string, groupVersion: number): { view: MachineView; localName: string } {
     const [partName = ''] = command.split('/', 1)
     const part = this.parts.get(partName)

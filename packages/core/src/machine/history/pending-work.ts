@@ -64,9 +64,7 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
   /** The node that is running the effect, or `null` while the effect is waiting. */
   readonly nodeid: number | null
 
-  /**
-   * Earliest time of the next attempt, in milliseconds since 1970, or `null` while the effect is running.
-   */
+  /** Earliest time of the next attempt in milliseconds since 1970, or `null` while the effect is running. */
   readonly dueMs: number | null
 }
 

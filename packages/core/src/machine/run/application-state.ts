@@ -114,11 +114,9 @@ export class ApplicationState {
   }
 
   /**
-   * Runs the commands in order and returns one response for each. A rejected or failed command changes
-   * nothing.
+   * Runs the commands in order and returns a response for each. A rejected or failed command changes nothing.
    *
-   * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then
-   * `rollback`
+   * @throws an error that other replicas might not get (see `isDeterministic`). The caller must `rollback`
    */
   *apply(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
     const batch: Batch = { commands, context, pacer, responses: [] }
@@ -137,10 +135,7 @@ export class ApplicationState {
     return batch.responses
   }
 
-  /**
-   * Calls each `onMembership` handler. If one throws, its changes are undone and `context` records the
-   * failure.
-   */
+  /** Calls each `onMembership` handler. If one throws, its changes are undone and `context` records that. */
   *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
     for (const [index, onMembership] of this.functions.onMembership.entries()) {
       const nextStep = pacer.endPreviousCall()
@@ -162,10 +157,7 @@ export class ApplicationState {
     }
   }
 
-  /**
-   * Must be called when the determinism guard starts, so that it watches the dates and byte arrays in the
-   * state.
-   */
+  /** Call this when the determinism guard starts, so that it watches the state's dates and byte arrays. */
   startGuard(): void {
     registerMutables(this.#state)
     for (const tree of this.#trees) tree.protectAllDates()
@@ -367,9 +359,7 @@ export class ApplicationState {
     return reducers.get(name) ?? builtInCommands.get(name)
   }
 
-  /**
-   * Runs application code with write access to the tables, and with the determinism checks if they are on.
-   */
+  /** Runs application code with write access to tables, and with the determinism checks if they are on. */
   #callMachine<T>(run: () => T, options?: { readonly mayCreateTables: boolean }): T {
     const runJournaled = () => this.#tables.journal.run(run, options)
     return isGuarded() ? failOnViolation(() => forbidWrites(runJournaled)) : runJournaled()
@@ -416,8 +406,7 @@ export function checkIsState(state: unknown): void {
 
 /**
  * Returns whether an error is an ordinary rejection rather than a failure. Timers and an effect's `done` have
- * no caller to receive a rejection, so theirs count as failures, except for a rejection that postpones a
- * timer.
+ * no caller to receive a rejection, so theirs count as failures, except for one that postpones a timer.
  */
 function isExpectedRejection(error: unknown, { phase, callLimits }: EntryContext): error is Rejection {
   if (!(error instanceof Rejection)) return false

@@ -1,5 +1,4 @@
-// Built-in commands with malformed input. A replica never submits these, but any process that Corosync admits
-// could.
+// Built-in commands with malformed input. A replica never submits these, but any admitted process could.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -34,9 +33,7 @@ const machine = defineMachine({
 const forgedRun = { concurrency: 1, attemptsIfLost: 1 }
 const offer = { leaseMs: 10_000, effects: { run: forgedRun }, labels: new Set() }
 
-/**
- * A group in which one effect is running, another one waits, and the times of a cron timer are not known yet.
- */
+/** A group in which one effect is running, another waits, and a cron timer's times are not known yet. */
 class Group extends TestGroup<StateOf<typeof machine>> {
   constructor() {
     super(machine)

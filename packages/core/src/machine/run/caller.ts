@@ -2,8 +2,7 @@
 // the command, so that the reducer sees the same `ctx.caller` on every replica.
 //
 // There are two kinds of caller: identities that the group manages, such as operators and workers, and the
-// users that a service authenticates itself. Since there can be any number of users, they share common
-// limits.
+// users that a service authenticates itself. Since there can be many users, they share common limits.
 
 import type { Command, InputVariant } from './commands.ts'
 

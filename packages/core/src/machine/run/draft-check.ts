@@ -117,9 +117,7 @@ function checkHoles(array: readonly unknown[], lengthBefore: number): void {
   }
 }
 
-/**
- * Visits the same objects as immer's `current`, which would exhaust the stack if a draft contained itself.
- */
+/** Visits the same objects as immer's `current`, which would exhaust the stack if a draft held itself. */
 function checkNoCycle(value: unknown, depth: number): void {
   if (!isDraftable(value)) return
 

@@ -21,9 +21,7 @@ const draftRecordKey = Symbol.for('immer-state')
 /** Marks our `Immer` instances. It is a global symbol because two copies of this package may share immer. */
 const quorateBrand = Symbol.for('quorate.immer')
 
-/**
- * The only item that native code finds in a draft. As a symbol, it makes cloning or storing the draft fail.
- */
+/** The only item that native code finds in a draft. As a symbol, it makes cloning or storing a draft fail. */
 const poison = Symbol('draft')
 
 /** The Set methods of ES2025. They only read their set, so they can run on a copy. */

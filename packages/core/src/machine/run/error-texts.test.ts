@@ -1,5 +1,4 @@
-// Error messages may differ between builds and between Node.js versions, so no decision may depend on them
-// (R13.8).
+// Error messages may differ between builds and Node.js versions, so no decision may depend on them (R13.8).
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

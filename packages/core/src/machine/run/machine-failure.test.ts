@@ -167,8 +167,7 @@ test('a snapshot can hold the deepest possible input, and a command fails if it 
   const state = startedState(machine)
   const wraps = Array.from({ length: 20 }, () => ['wrap'] as const)
 
-  // A value may nest 500 levels deep. `wrapped` starts at 490, so the first wrap fits and the last one does
-  // not.
+  // A value may nest 500 levels deep. `wrapped` starts at 490, so the first wrap fits and the last does not.
   const { outcomes } = state.apply(2, commands([['keep', nested(498)], ...wraps]), one)
   assert.equal(
     [outcomes[0], outcomes[1], outcomes.at(-1)].map((outcome) => outcome?.type),

@@ -1,13 +1,11 @@
 // Times the machine's work and decides when it must pause to let the event loop run (R7.8). The work between
-// two pauses is called a slice. Pausing never changes a result, so replicas need not pause at the same
-// points.
+// two pauses is called a slice. Pausing never changes a result, so replicas may pause at different points.
 //
 // A pause between two log entries is cheap. A pause within an entry needs a checkpoint of the state for
 // readers to use in the meantime (see ../state/replicated-state.ts), so it is reserved for long entries.
 //
 // Each entry is bracketed by `startEntry` and `endEntry`. In between, every call to the machine is preceded
-// by `endPreviousCall` and then `startCall`. As on a stopwatch, a lap is the time between two readings of the
-// clock.
+// by `endPreviousCall` and then `startCall`. As on a stopwatch, a lap is the time between two clock readings.
 
 import type { Phase } from './machine-failure.ts'
 

@@ -70,8 +70,7 @@ export class EntryRunner {
     const startsEpoch = body.type === 'view'
     timers.compensateForStall(timeMs, this.#context.now, startsEpoch)
 
-    // Only one version of the machine runs in an entry, so timers that are due at a switch wait for the next
-    // entry.
+    // An entry runs only one version of the machine, so timers due at a switch wait for the next entry.
     const switchesVersion = startsEpoch && body.versions.machine !== versions.machine
     if (!switchesVersion) yield* this.#fireTimers()
 
@@ -127,9 +126,7 @@ export class EntryRunner {
     }
   }
 
-  /**
-   * Returns the commands that are neither duplicates nor out of order (R10.5), or `null` if there are none.
-   */
+  /** Returns the commands that are neither duplicates nor out of order (R10.5), or `null` if none are. */
   #selectRunnableCommands(session: Session, body: CommandsBody): KeyedCommands | null {
     const { keys, limits, versions } = this.#group
     const { from, to } = session.dueRange(body, limits.openCommandsMax)
@@ -187,9 +184,7 @@ export class EntryRunner {
     }
   }
 
-  /**
-   * Expires the workers' leases, runs `done` for the effects that have ended, and assigns waiting effects.
-   */
+  /** Expires the workers' leases, runs `done` for effects that have ended, and assigns waiting effects. */
   *#advanceEffects(): Steps<void> {
     const { effects } = this.#group
     const context = this.#context

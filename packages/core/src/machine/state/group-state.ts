@@ -98,9 +98,7 @@ export function checkpointGroupState(state: GroupState): GroupState {
 
 const magic = 'quorate-state'
 
-/**
- * Version of the snapshot format. Digests include it, so raising it also requires a higher `digestFormat`.
- */
+/** Version of the snapshot format. Digests include it, so raising it requires a higher `digestFormat`. */
 const format = 16
 
 interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {

@@ -55,9 +55,7 @@ const messageBytes = 2 * messageLengthMax
 /** An idle group lets expired keys accumulate for this long, so that one log entry can drop many of them. */
 const sweepDelayMs = 10_000
 
-/**
- * An entry drops at most this many expired keys, plus one for each new key. More would stall the replicas.
- */
+/** An entry drops at most this many expired keys, plus one per new key. More would stall the replicas. */
 const sweptPerEntryMax = 1_000
 
 // The write buffer is flushed when it exceeds either limit, which keeps a flush to a few milliseconds.
@@ -77,9 +75,7 @@ export class IdempotencyKeys {
   readonly #tree: TableTree
   readonly #writeBuffer = new Map<string, KeyRecord>()
 
-  /**
-   * The messages of rejections. They are stored apart, because the fingerprint must not cover them (R13.8).
-   */
+  /** Rejection messages. They are stored apart, because the fingerprint must not cover them (R13.8). */
   readonly #messages: TableTree
 
   readonly #bytesByPool = { users: 0, operators: 0, clients: 0 }
@@ -100,9 +96,7 @@ export class IdempotencyKeys {
     this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
-  /**
-   * Cluster time at which an entry is needed to drop expired keys. It may be too early until the next flush.
-   */
+  /** Cluster time at which an entry is needed to drop expired keys. May be too early until the next flush. */
   get nextMs(): number {
     return this.#firstExpiryMs + sweepDelayMs
   }

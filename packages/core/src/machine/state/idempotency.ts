@@ -20,8 +20,7 @@ export interface Idempotency {
   /**
    * Sequence number of the command, starting at 1. It turns the key into a client id with one open command at
    * a time, as in section 6.3 of Ongaro's dissertation. A higher number replaces the remembered outcome, and
-   * a lower one fails with `CommandExpired`. Requires `notAfterMs`. By default, a key identifies a single
-   * command.
+   * a lower one fails with `CommandExpired`. Requires `notAfterMs`. By default, a key identifies one command.
    */
   readonly sequence?: number | undefined
 

@@ -61,9 +61,7 @@ export class KeyedCommands implements CommandSource {
   readonly #nowMs: number
   readonly #stateBytesMax: number
 
-  /**
-   * The verdicts by position. A command can be prepared several times, and must get the same one each time.
-   */
+  /** Verdicts by position. A command can be prepared several times, and must get the same one each time. */
   readonly #verdicts = new Map<number, Verdict>()
 
   /** The keyed commands that run in this entry, in order. */

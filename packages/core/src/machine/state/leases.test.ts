@@ -203,8 +203,7 @@ testRule(
   'an abandoned lease expires however slow the commits are',
   'slow-commits-stop-leases',
   (Replicated) => {
-    // A commit counts as a stall from 1,500 ms on: the TICK interval of one second, plus a threshold of 500
-    // ms.
+    // A commit counts as a stall from 1,500 ms on: the TICK interval of 1 s, plus a threshold of 500 ms.
     for (const commitMs of [1_499, 1_500, 1_600, 5_000, 60_000]) {
       const group = new Group(Replicated)
 

@@ -195,10 +195,7 @@ test('users are rejected while other callers still have room', () => {
   }
 })
 
-/**
- * A command whose result has 100 kB, with an idempotency key. `KeyedInput` in idempotency.ts names the
- * fields.
- */
+/** A command with a 100 kB result and an idempotency key. `KeyedInput` in idempotency.ts names the fields. */
 const keyed = (client: string, key: string, isOperator = false): Submitted => [
   '$once',
   [client, key, null, 0, 'echo', 10, null, 0, isOperator],

@@ -99,8 +99,7 @@ export class NaiveState<State> {
           nodeid === session.nodeid && pid === session.pid && incarnation === session.origin,
       )
 
-    // A session expires if its process was away for too long, or if its node is in the view without it
-    // (R10.6).
+    // A session expires if its process was away too long, or if its node is in the view without it (R10.6).
     this.sessions = this.sessions.filter((session) => {
       const hasTimedOut =
         session.awaySinceMs !== null && this.timeMs - session.awaySinceMs > this.#sessionTimeoutMs

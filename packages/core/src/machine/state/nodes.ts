@@ -68,9 +68,7 @@ export interface SavedNodes {
   /** Nodes whose last member left while it was stopping, in ascending order. They are expected back. */
   readonly stopped: readonly number[]
 
-  /**
-   * The last `stateBytesMax` that each voter has reported, by node id. It is kept while a voter is absent.
-   */
+  /** The last `stateBytesMax` that each voter reported, by node id. It is kept while a voter is absent. */
   readonly capacities: ReadonlyMap<number, number>
 }
 

@@ -47,10 +47,7 @@ const limit = 40
 
 type Input = { readonly key: string; readonly by: number; readonly box: Box; readonly atMs: number }
 
-/**
- * The reducers of the machine, which the naive model uses as well. Some reject after they have changed the
- * state.
- */
+/** The machine's reducers, which the naive model also uses. Some reject after they have changed the state. */
 function sharedReducers(reject: (code: string) => never): { readonly [name: string]: NaiveCommand<State> } {
   return {
     add(state, input) {

@@ -47,8 +47,7 @@ test('revisions start at the time in microseconds, and jump to it only after a r
     ),
   )
 
-  // Each row is [revision, firstRevision], relative to the start. The recovery comes after 2 ms, or 2,000
-  // microseconds.
+  // Each row is [revision, firstRevision], relative to the start. The recovery comes after 2 ms (2,000 µs).
   equal(offsets, [
     [2, 1],
     [2001, 2001],

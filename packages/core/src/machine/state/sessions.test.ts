@@ -13,8 +13,7 @@ function newSession(): Session {
 
 const openCommandsMax = 1000
 
-// A command is open until the process that submitted it has received the result. `lowest` is the lowest open
-// number.
+// A command is open until the submitting process receives the result. `lowest` is the lowest open number.
 
 test('a session applies commands in the order of their numbers, without a gap', () => {
   const session = newSession()

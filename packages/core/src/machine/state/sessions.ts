@@ -139,8 +139,7 @@ export class Session {
 
   /**
    * Returns the range [from, to) of an entry's command numbers that must be applied now (R10.5). It excludes
-   * commands that were already applied or exceed `openCommandsMax`, and is empty if an earlier command is
-   * missing.
+   * commands already applied or beyond `openCommandsMax`, and is empty if an earlier command is missing.
    */
   dueRange(
     { first, count, lowest }: Pick<CommandsBody, 'first' | 'count' | 'lowest'>,

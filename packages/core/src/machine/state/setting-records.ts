@@ -40,9 +40,7 @@ export interface SettingDetails {
 /** Returns the metadata key of a setting's record. In a combined machine, `name` is `PART.NAME`. */
 export const settingRecordKey = (name: string): string => `setting/${name}`
 
-/**
- * Computes the named settings' records after a change. Returns `null` if an expected count does not match.
- */
+/** Computes the named settings' records after a change. Returns `null` if an expected count differs. */
 export function advanceRecords(
   names: readonly string[],
   details: Readonly<Record<string, SettingDetails>>,
@@ -61,8 +59,7 @@ export function advanceRecords(
 }
 
 /**
- * Records a change to the named settings. If an expected count does not match, it records nothing and returns
- * false.
+ * Records a change to these settings. If an expected count differs, records nothing and returns false.
  *
  * @param prefix `PART.` for the settings of a combined machine's part, or an empty string
  */

@@ -127,9 +127,7 @@ export class Timers {
     return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
   }
 
-  /**
-   * Yields the postponed timers, and then the others in firing order. Do not change timers while iterating.
-   */
+  /** Yields the postponed timers, then the others in firing order. Do not change timers while iterating. */
   *inOrder(offsetMs: number): Generator<Timer, undefined> {
     yield* this.#queues.postponed.keys()
     yield* this.#byDueTime(offsetMs)
@@ -246,8 +244,7 @@ export class Timers {
    * longer scheduled.
    */
   replace(timer: Timer, next: Timer | undefined): boolean {
-    // Timers are immutable, so a different object means that the timer was rescheduled or has already
-    // advanced.
+    // Timers are immutable, so a different object means the timer was rescheduled or has already advanced.
     if (this.#byKey.get(timer.key) !== timer) return false
 
     this.#set(timer.key, next)
@@ -426,9 +423,7 @@ function compareWatchStarts(a: Timer, b: Timer): number {
   return watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence
 }
 
-/**
- * A timer that is postponed again moves to the back, so that it does not block timers that need less room.
- */
+/** A timer postponed again moves to the back, so that it does not block timers that need less room. */
 function comparePostponed(a: Timer, b: Timer): number {
   return (a.postponedMs as number) - (b.postponedMs as number) || a.sequence - b.sequence
 }

@@ -95,10 +95,7 @@ const define = (limits: { timersMax: number; effectsMax: number }) => ({
 })
 
 class Group extends TestGroup {
-  /**
-   * The `dueAt` of each chain that has finished, or `null` if a command finished it. Cluster time starts at
-   * 1,000.
-   */
+  /** The `dueAt` of each finished chain, or `null` if a command finished it. Cluster time starts at 1,000. */
   readonly finished: unknown[] = []
 
   constructor({ State = ReplicatedState, timersMax = 200, effectsMax = 20, stateBytesMax = 400_000 } = {}) {

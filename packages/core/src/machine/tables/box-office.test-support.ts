@@ -23,10 +23,7 @@ export interface Box {
   list: unknown[]
 }
 
-/**
- * A function that the command `act` runs. Commands cannot contain functions, so `act` gets an index in
- * `acts`.
- */
+/** A function that `act` runs. Commands cannot contain functions, so `act` gets an index in `acts`. */
 export type Act = (state: DraftState<Box>, context: Context) => unknown
 export const acts: Act[] = []
 

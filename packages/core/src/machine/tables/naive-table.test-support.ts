@@ -131,9 +131,7 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
     return orderAndLimit(matches, options).map(({ entry }) => entry)
   }
 
-  /**
-   * Builds an index from scratch. The sort is stable, so items with the same index key stay in table order.
-   */
+  /** Builds an index from scratch. The sort is stable, so items with equal index keys stay in table order. */
   #buildIndex(index: string): IndexItem<Value>[] {
     const items = this.#sorted().flatMap((entry) => {
       const [, value] = entry

@@ -263,8 +263,7 @@ test('a command that changes a date in a table fails, whichever method returned 
 
     restored.replicated.restore(office.replicated.snapshot())
 
-    // `restored` numbers its commands from 1 again. The snapshot already contains command 1, so this one is
-    // ignored.
+    // `restored` numbers its commands from 1 again. The snapshot contains command 1, so this one is ignored.
     restored.act(() => 0)
 
     for (const replica of [office, restored]) {

@@ -36,8 +36,7 @@ export type CursorEntry = readonly [cursor: string, value: unknown, key: string]
  * cursor can only narrow the iterator's range, never widen it.
  *
  * @param cursor `undefined` selects all entries
- * @throws {QuorateError} `InvalidInput` if the cursor is malformed, or `BadOption` if the iterator has a
- * `limit`
+ * @throws {QuorateError} `InvalidInput` if the cursor is malformed; `BadOption` if the iterator has a `limit`
  */
 export function seekEntries(iterator: object, cursor: string | undefined): Iterable<CursorEntry> | null {
   const scan = findScan(iterator)

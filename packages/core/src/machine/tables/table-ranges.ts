@@ -78,18 +78,13 @@ export function checkStringBounds({ from, below }: TableRange): void {
   }
 }
 
-/**
- * Returns the range that contains only `key`. It is empty if the application passed something other than a
- * string.
- */
+/** Returns the range that contains only `key`. It is empty if the application passed a non-string. */
 export function singleKeyRange(key: unknown): Bounds {
   if (typeof key !== 'string') return { below: '' }
   return { from: key, below: keyAfter(key) }
 }
 
-/**
- * Returns the first string that sorts after all strings with this prefix, or `undefined` if there is none.
- */
+/** Returns the first string that sorts after all strings with this prefix, or `undefined` if none does. */
 export function endOfPrefix(prefix: string): string | undefined {
   if (typeof prefix !== 'string') {
     badOption(`Table.prefix: the prefix must be a string (got ${inspect(prefix)})`)

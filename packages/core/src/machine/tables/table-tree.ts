@@ -87,10 +87,7 @@ export class TableTree {
     return this.#tree.size
   }
 
-  /**
-   * Estimated memory of the entries. It is saved with the table, so that restoring need not decode the
-   * values.
-   */
+  /** Estimated memory of the entries. It is saved with the table, so restoring need not decode values. */
   get entryBytes(): number {
     return this.#entryBytes
   }
@@ -154,10 +151,7 @@ export class TableTree {
     }
   }
 
-  /**
-   * Iterates over all entries for the encoder, leaving packed values packed. Every step reuses the same
-   * array.
-   */
+  /** Yields all entries for the encoder, leaving packed values packed. Every step reuses the same array. */
   *packedPairs(): IterableIterator<Pair> {
     for (const pair of this.#tree.entries(undefined, [])) {
       pair[1] = toEncodable(pair[1])
@@ -180,9 +174,7 @@ export class TableTree {
     return this.#indexes.computeKeys(index, this.get(key)).map((indexKey) => ({ indexKey, key }))
   }
 
-  /**
-   * Checks the key's type, because `compareKeys` considers values such as `undefined` equal to every string.
-   */
+  /** Checks the key's type, because `compareKeys` considers values like `undefined` equal to every string. */
   #lookUp(key: string): StoredValue {
     return typeof key === 'string' ? this.#tree.get(key) : undefined
   }
@@ -326,9 +318,7 @@ export class TableTree {
     return this.#copyWithIndexes(this.#indexes?.copy() ?? null)
   }
 
-  /**
-   * Returns a copy with these indexes instead of the current ones. Errors from the index functions propagate.
-   */
+  /** Returns a copy with these indexes instead of the current ones. Errors in index functions propagate. */
   indexedBy(functions: IndexFunctions | null): TableTree {
     if (functions === null) return this.#copyWithIndexes(null)
 
@@ -386,9 +376,7 @@ export class TableTree {
   }
 }
 
-/**
- * @throws {QuorateError} `Unserializable`, with a message that says which part of the value cannot be stored
- */
+/** @throws {QuorateError} `Unserializable`, whose message says which part of the value cannot be stored */
 export function copyRow(key: string, value: unknown): Row {
   const walk = new Walk('copy')
   return { key: walk.visit(key), value: walk.visit(value), walk }

@@ -104,9 +104,7 @@ export interface ReadLog {
 /** The owner of every table that is not part of a state. */
 const standaloneOwner: TableOwner = { path: 'table', assertWritable: () => {}, record: () => {} }
 
-/**
- * The private fields of a table. This is a class so that the constructor of `Table` can tell it from entries.
- */
+/** A table's private fields. This is a class so that `Table`'s constructor can tell it from entries. */
 class TableInternals {
   readonly tree: TableTree
   readonly owner: TableOwner
@@ -247,9 +245,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     return this.#tree.delete(key, this.#owner)
   }
 
-  /**
-   * Deletes all entries in constant time. Throws the same errors as `set`.
-   */
+  /** Deletes all entries in constant time. Throws the same errors as `set`. */
   clear(): void {
     this.#owner.assertWritable()
     if (this.size > 0) this.#tree.clear(this.#owner)
@@ -329,9 +325,8 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * })
    * ```
    *
-   * Each function gets a value of the table and returns its index key. It may return an array of several
-   * index keys, or `undefined` to leave the entry out of the index. If it throws, `set` throws the same
-   * error.
+   * Each function gets a value of the table and returns its index key. It may return an array of index keys,
+   * or `undefined` to leave the entry out of the index. If it throws, `set` throws the same error.
    *
    * The functions are part of the machine, so raise its version when you change one. A migrated state gets
    * the indexes that `initial` defines. Indexes are rebuilt after a migration or a restart, which takes a few

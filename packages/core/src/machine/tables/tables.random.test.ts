@@ -102,10 +102,7 @@ type SharedReducer = (
   schedule: NaiveSchedule,
 ) => unknown
 
-/**
- * The reducers of the machine, which the naive model uses as well. Many reject some inputs after they have
- * written.
- */
+/** The machine's reducers, which the naive model also uses. Many reject some inputs after writing. */
 const sharedReducers: { readonly [name: string]: SharedReducer } = {
   put(state, { side, key, value }, reject) {
     state.total += 1
@@ -353,9 +350,7 @@ const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] =>
 interface Capture {
   readonly encoder: ChunkEncoder
 
-  /**
-   * The same snapshot, encoded as a whole, for a comparison with the chunks. Empty if there is no comparison.
-   */
+  /** The same snapshot, encoded as a whole, to compare with the chunks. Empty if there is no comparison. */
   readonly whole: Uint8Array
 
   readonly decoder: ChunkDecoder

@@ -30,9 +30,7 @@ export interface OnceOptions extends CallOptions {
 
 /** The argument of `replica.with`. */
 export interface SubmitOptions extends OnceOptions {
-  /**
-   * The client on whose behalf the commands are submitted. Reducers see it as `ctx.caller`. Reads ignore it.
-   */
+  /** The client on whose behalf commands are submitted. Reducers see it as `ctx.caller`. Reads ignore it. */
   readonly caller?: Caller | undefined
 
   /**

@@ -21,8 +21,7 @@ interface MetadataOptions {
 /**
  * Small records for the application that hosts the machine, such as the identities of its clients. They are
  * included in snapshots and backups, and do not depend on the machine's version. Because reducers cannot see
- * them and `replica.history` never shows them, they may contain secrets. Values are JSON, up to a total of 4
- * MiB.
+ * them and `replica.history` never shows them, they may contain secrets. Values are JSON, up to 4 MiB in all.
  */
 export class Metadata {
   readonly #options: MetadataOptions
@@ -50,8 +49,7 @@ export class Metadata {
 
   /**
    * Atomically replaces a record with the result of `change`, and returns that result. `undefined` stands for
-   * a record that does not exist. If another replica changes the record in the meantime, `change` is called
-   * again.
+   * a record that does not exist. If another replica changes the record meanwhile, `change` is called again.
    *
    * With `idempotency`, only the first of several repeated calls changes the record, so include a
    * `fingerprint`. The later calls still return the result of their own `change`.

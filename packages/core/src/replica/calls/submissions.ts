@@ -33,10 +33,7 @@ import {
 } from './call-options.ts'
 import { encodeSubmission } from './encode-submission.ts'
 
-/**
- * The behavior of `submit` when too many commands are open: wait for some to complete, or fail with
- * `Overloaded`.
- */
+/** What `submit` does when too many commands are open: wait for some to finish, or fail with `Overloaded`. */
 export type Overload = 'wait' | 'reject'
 
 interface SubmissionsOptions {

@@ -22,9 +22,7 @@ interface CronSearchOptions {
 
   submit(command: '$cron', results: readonly CronTimes[]): Promise<unknown>
 
-  /**
-   * Called if no member can find more times for a timer, which then fires only at the times already known.
-   */
+  /** Called if no member can find more times for a timer, which then fires only at the known times. */
   onFailure(timer: CronTimer, error: Error): void
 }
 

@@ -26,8 +26,7 @@ export interface EffectLease extends HeldLease {
 
   /**
    * Returns the time by which all work on the effect must stop, on the `process.hrtime.bigint()` clock, or 0
-   * if that time has passed. Each renewal moves it later. Once `signal` has fired, at most five seconds
-   * remain.
+   * if that time has passed. Renewals move it later. Once `signal` has fired, at most five seconds remain.
    */
   expiresAtNs(): bigint
 

@@ -43,9 +43,7 @@ export class WorkerLease {
     return this.remainingMs() - windDownMs
   }
 
-  /**
-   * Returns the time until the lease is due for renewal, which is infinite while the worker has no effects.
-   */
+  /** Returns the time until the lease needs renewal, which is infinite while the worker has no effects. */
   untilRenewalMs(worker: RegisteredWorker | undefined): number {
     if (worker === undefined || worker.keys.length === 0) return Number.POSITIVE_INFINITY
 

@@ -73,8 +73,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   await Promise.resolve()
   ok(captured.lease.expiresAtNs() > 0n)
 
-  // The lease expires and the effect is assigned again with a second token, but the worker is not notified
-  // yet.
+  // The lease expires and the effect is reassigned with a second token, but the worker is not notified yet.
   effects.endLeases(leaseMs)
   assign(leaseMs)
   is(token, 2)
@@ -99,8 +98,7 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
     let timers = 0
     let offers = 0
 
-    // The lease of the attempt has its own timer, which is set before the worker decides about a
-    // renewal.
+    // The lease of the attempt has its own timer, which is set before the worker decides about a renewal.
     const setTimer = () => {
       timers++
       return () => timers--

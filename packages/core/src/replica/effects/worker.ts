@@ -63,10 +63,7 @@ const retryDelayMs = 1000
 /** How long the removal of a handler waits for its attempts to stop and for the group to respond. */
 const removalTimeoutMs = graceMs + retryDelayMs
 
-/**
- * How long a stopping replica waits for a quorum. The other replicas may be restarting, or may have stopped
- * too.
- */
+/** How long a stopping replica waits for a quorum. The others may be restarting, or may have stopped too. */
 const quorumTimeoutMs = 10_000
 
 const quorumPollIntervalMs = 1000
@@ -88,9 +85,7 @@ export class EffectWorker {
   /** Callbacks that interrupt a wait for the group when this replica is cut off or closed. */
   readonly #cutOffListeners = new Set<() => void>()
 
-  /**
-   * The state that `#reconcile` last saw, which lets `update` skip entries that leave the effects unchanged.
-   */
+  /** The state that `#reconcile` last saw, which lets `update` skip entries that change no effects. */
   #reconciled: { readonly effects: Effects; readonly changeCount: number } | null = null
 
   constructor(options: EffectWorkerOptions) {
@@ -200,8 +195,7 @@ export class EffectWorker {
       }
     }
 
-    // This includes the attempts started above, so the handler never runs for an effect that is already
-    // stopped.
+    // This includes the attempts started above, so the handler never runs for an already stopped effect.
     this.#abortObsoleteAttempts(assignedEffects)
 
     this.#updateOffer(worker)

@@ -176,9 +176,7 @@ export class Compaction {
     }
   }
 
-  /**
-   * Abandons the snapshot in progress, because another replica's is arriving or the state is being archived.
-   */
+  /** Abandons the current snapshot, as another replica's is arriving or the state is being archived. */
   cancel(): void {
     this.#inProgress = null
   }

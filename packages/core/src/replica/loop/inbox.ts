@@ -1,6 +1,5 @@
 // Holds back the transport's events while the loop is paused, resumes the loop, and then delivers the events
-// in order (R7.8). To the protocol, a pause therefore looks as if the process had not been scheduled for a
-// while.
+// in order (R7.8). To the protocol, a pause therefore looks as if the process was not scheduled for a while.
 
 import { Fifo } from '../../fifo.ts'
 import type { DirectEvent, TransportEvent } from '../../ports/transport.ts'

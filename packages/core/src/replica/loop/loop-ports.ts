@@ -77,9 +77,7 @@ export interface LoopListener {
   /** An effect with this name has failed for good in the entry that was just applied. */
   effectFailed?(name: string): void
 
-  /**
-   * A new version of the machine rejected the values of these settings, so they have their defaults again.
-   */
+  /** A new machine version rejected the values of these settings, so they have their defaults again. */
   settingsReset?(settings: readonly ResetSetting[]): void
 
   /** One of the machine's functions blocked the event loop for too long. */

@@ -47,9 +47,7 @@ export interface Replayed {
   readonly changedAt: Index | null
 }
 
-/**
- * Adapts `storage` for the loop, recording `owner` whenever a write initializes the storage or archives it.
- */
+/** Adapts `storage` for the loop, recording `owner` whenever a write initializes or archives the storage. */
 export function withOwner(storage: Storage, stored: LoadedState | null, owner: StorageOwner): LoopStorage {
   let isEmpty = stored === null
 

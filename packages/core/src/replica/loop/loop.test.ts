@@ -107,9 +107,7 @@ class Mutator {
     this.#channel = await harness.until(harness.network.node(nodeid).join('test', listener))
   }
 
-  /**
-   * @param speaksForItself whether the messages name this process as sender, instead of the original sender
-   */
+  /** @param speaksForItself whether the messages name this process as sender, instead of the original one */
   send(speaksForItself: boolean): void {
     const choose = this.#choose
     const received = this.#received

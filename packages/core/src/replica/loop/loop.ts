@@ -94,9 +94,7 @@ export class Loop {
   /** The result of replaying the stored log; `null` once it has been reported. */
   #replayed: Replayed | null
 
-  /**
-   * A migration failure from startup, held until the first view so that the application can add listeners.
-   */
+  /** A migration failure from startup, held until the first view so the application can add listeners. */
   #migrationFailure: MachineFailure | null
 
   readonly #outgoingSnapshot = new OutgoingSnapshot()
@@ -214,9 +212,7 @@ export class Loop {
     if (!this.#isProcessing) this.#run([])
   }
 
-  /**
-   * Queues an input until the next `flush` at the latest, because inputs are cheaper to process in batches.
-   */
+  /** Queues an input until the next `flush` at the latest, because inputs are cheaper in batches. */
   enqueue(input: Input): void {
     if (this.#isStopped) return
 

@@ -8,9 +8,7 @@ interface QueuedMessage {
   readonly bytes: Uint8Array
 }
 
-/**
- * A message of one of these types makes earlier ones of the same type obsolete, so only the latest is kept.
- */
+/** A message of these types makes earlier ones of the same type obsolete, so only the latest is kept. */
 const supersedingTypes: ReadonlySet<Message['type']> = new Set([
   'prepare',
   'promise',

@@ -30,9 +30,7 @@ export interface ReplayProgress {
 const progressChannel = channel('quorate:replay')
 const progressIntervalMs = 1000
 
-/**
- * Keeps the applier from collecting outcomes, since nobody is waiting for commands from before the restart.
- */
+/** Keeps the applier from collecting outcomes, since nobody waits for commands from before the restart. */
 const noIncarnation = 0 as Incarnation
 
 /**

@@ -19,9 +19,7 @@ const timeoutMs = 8000
 
 const pollIntervalMs = 10
 
-/**
- * Returns true if the hand-over succeeded, and false if other voters may be left waiting for this replica.
- */
+/** Returns true if the hand-over succeeded, false if other voters may be left waiting for this replica. */
 export async function handOver(replica: ClosingReplica, clock: Clock): Promise<boolean> {
   const deadlineMs = clock.monotonicMs() + timeoutMs
 

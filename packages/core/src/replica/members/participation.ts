@@ -228,8 +228,7 @@ export class Participation {
     this.#epochBase = base
     this.#reportedObstacle = null
 
-    // After catching up, restart the grace period so that the group has time to commit the epoch's first
-    // entry.
+    // After catching up, restart the grace period to give the group time to commit the epoch's first entry.
     if (this.catchingUp !== null && this.#graceStartMs !== null) this.#startGracePeriod()
     this.catchingUp = null
 

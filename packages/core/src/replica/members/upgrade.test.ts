@@ -83,9 +83,7 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
 
   return {
     replica,
-    /**
-     * @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch
-     */
+    /** @param meanwhile runs while the group has no quorum, so its commands are applied after the switch */
     async finish<T>(meanwhile: () => T): Promise<T> {
       await second.close()
       await waitUntil(() => !replica.status.primary, 'the quorum is lost')

@@ -45,9 +45,8 @@ export class IdleClock extends SteppedClock {
 const turnMs = 0.1
 
 /**
- * A clock that advances by a fixed step in each turn of the event loop, while a timer is set. A pause of the
- * process takes no time on it, so no round times out on a busy host, and a test sees only the epochs that it
- * causes.
+ * A clock that advances by a fixed step per event loop turn, while a timer is set. A process pause takes no
+ * time on it, so no round times out on a busy host, and a test sees only the epochs it causes.
  */
 export class TurnClock extends SteppedClock {
   #isRunning = false

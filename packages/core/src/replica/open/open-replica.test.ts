@@ -102,8 +102,7 @@ test('openReplica closes the storage if an option is invalid', async () => {
   await disk.open().close()
 })
 
-// A hung daemon never responds to the transport. The caller can cancel `openReplica` with the `signal`
-// option.
+// A hung daemon never responds to the transport. The caller can cancel `openReplica` with `signal`.
 
 const network = new MemoryNetwork({ nodes: [1, 2] })
 const node = network.node(1)

@@ -1,6 +1,5 @@
 // Opens a replica: checks the options, loads the storage and replays its log, acquires the node's vote, joins
-// the group, and starts the runtime. If any step fails or is aborted, everything opened so far is closed
-// again.
+// the group, and starts the runtime. If any step fails or is aborted, everything opened so far is closed.
 
 import { QuorateError } from '../../errors.ts'
 import type { Machine } from '../../machine/define/machine.ts'
@@ -133,8 +132,7 @@ async function joinGroup<M extends Machine>(options: JoinOptions, nodeid: number
       failureDetection = await openUnlessAborted(signal, "while reading the transport's timeouts", tracking)
     }
 
-    // The transport delivers its first event only after `join` has resolved, by which time the runtime
-    // exists.
+    // The transport delivers its first event only after `join` resolves, by which time the runtime exists.
     const listener = (event: TransportEvent | DirectEvent): void => runtime?.receive(event)
 
     // The same listener receives the events of both the ring and the direct channel.
@@ -170,8 +168,7 @@ function withCodeOfCause(error: QuorateError): QuorateError {
 }
 
 /**
- * Returns the result of `work`, but rejects as soon as the signal fires, because a hung daemon may never
- * respond.
+ * Returns the result of `work`, but rejects as soon as the signal fires, because a daemon may hang forever.
  *
  * @param when describes the current step for the error message
  */

@@ -19,9 +19,7 @@ export interface SocketListener {
   readonly uid: number
 }
 
-/**
- * Maximum length of an abstract socket's name. Its address has 108 bytes, the first being NUL: see unix(7).
- */
+/** Maximum length of an abstract socket name. Its address has 108 bytes, the first being NUL: see unix(7). */
 const nameBytesMax = 107
 
 const retryIntervalMs = 200

@@ -14,10 +14,7 @@ const test = suite('changes of a table')
 
 const outside = { skewedNode: 0 }
 
-/**
- * @param nodeid node on which the machine runs. On `outside.skewedNode`, `put` stores counts that are 1 too
- * high
- */
+/** @param nodeid the machine's node. On `outside.skewedNode`, `put` stores counts that are 1 too high */
 const stock = (nodeid: number) =>
   defineMachine({
     name: 'stock',

@@ -6,9 +6,7 @@ import { inspect } from 'node:util'
 import { badOption, runIsolated } from '../../errors.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../../machine/tables/table.ts'
 
-/**
- * Selects a value from the current state, or returns `null` while the replica has no state to select from.
- */
+/** Selects a value from the current state, or returns `null` while the replica has no state. */
 export type BoundSelector<T> = () => { readonly value: T } | null
 
 const emptyTable = new Table<never>()
@@ -49,10 +47,7 @@ export class StateSubscriptions {
     }
   }
 
-  /**
-   * Calls the listener for each entry of a table that changes from now on. `undefined` counts as an empty
-   * table.
-   */
+  /** Calls the listener for each table entry that changes from now on. `undefined` is an empty table. */
   addTable<Value>(
     select: BoundSelector<ReadonlyTable<Value> | undefined>,
     listener: (change: TableChange<Value>) => void,

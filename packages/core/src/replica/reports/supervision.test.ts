@@ -323,9 +323,7 @@ test('the warning names the process and its queue, and says what to do', async (
   }
 })
 
-/**
- * Records a divergence at each of these times. Returns for each of them whether the replica may start over.
- */
+/** Records a divergence at each of these times. Returns for each whether the replica may start over. */
 function recordDivergencesAt(...timesMs: number[]): boolean[] {
   let nowMs = 0
   const clock: Clock = { monotonicMs: () => nowMs, wallMs: () => 0, setTimer: () => () => {} }

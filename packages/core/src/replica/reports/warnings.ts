@@ -12,9 +12,7 @@ import type { Notice } from '../../protocol/output.ts'
 /** Something that needs an operator's attention. The replica keeps running. */
 export type Warning =
   | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
-  /**
-   * With the `votequorum` policy, this replica closed although other voters may still wait for it (R5.44).
-   */
+  /** With the `votequorum` policy, this replica closed though other voters may still wait for it (R5.44). */
   | { readonly notice: 'hand-over-failed' }
   | VotersDiffer
   | VoteHeld
@@ -76,8 +74,7 @@ export interface LeadingFailed {
 
 /**
  * An effect's handler, or a function passed to `replica.whileLeading`, is still running five seconds after
- * its signal fired. The group has stopped waiting for it, so the same work may start again, even in this
- * process.
+ * its signal fired. The group no longer waits for it, so the same work may start again, even in this process.
  */
 export interface SignalIgnored {
   readonly notice: 'signal-ignored'
@@ -129,9 +126,7 @@ export interface VotersDiffer {
   /** The group's actual voters. */
   readonly voters: readonly number[]
 
-  /**
-   * The `voters` option or, without it, the nodes in the cluster's configuration when the replica was opened.
-   */
+  /** The `voters` option or, without it, the cluster's configured nodes when the replica was opened. */
   readonly configured: readonly number[]
 }
 

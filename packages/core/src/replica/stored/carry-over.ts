@@ -56,9 +56,7 @@ export async function carryOver(
   return encoder.next(Number.MAX_SAFE_INTEGER).bytes
 }
 
-/**
- * Records the edited definition as the one that the group runs, provided that it can handle the pending work.
- */
+/** Records the edited definition as the one that the group runs, if it can handle the pending work. */
 function adoptDefinition(group: GroupState, definition: Machine): void {
   try {
     reconcilePendingWork(definition, group.timers, group.effects)

@@ -193,8 +193,7 @@ export class SettingsSchema {
       }
     }
 
-    // Every later change validates the stored values again, so the schema must leave its own output
-    // unchanged.
+    // Every later change validates the stored values again, so the schema must leave its output unchanged.
     const revalidated = validate(this.standard, result.values)
     if (revalidated.issues !== undefined) return revalidated
 

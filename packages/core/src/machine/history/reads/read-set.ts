@@ -73,8 +73,7 @@ export function recordReads<State, Result>(
 function createStandIn(state: Fields, reads: ReadSet): object {
   const readField = createFieldReader(state, reads)
 
-  // The state itself cannot be the target, because a proxy may not substitute the properties of a frozen
-  // target.
+  // The state cannot be the target, because a proxy may not substitute the properties of a frozen target.
   const target = Object.create(Object.getPrototypeOf(state))
 
   // The console bypasses proxies, and would otherwise print the empty target.

@@ -2,8 +2,7 @@
 // as a query that waits for its result to change.
 //
 // Readers are indexed by the fields and table ranges that they read. The time to process a change therefore
-// depends on its size and on the number of affected readers, and hardly at all on the number of other
-// readers.
+// depends on its size and on the number of affected readers, and hardly on the number of other readers.
 
 import { internalsOf, type Table } from '../../tables/table.ts'
 import type { IndexItem } from '../../tables/table-indexes.ts'

@@ -1,5 +1,4 @@
-// Changes a state at random, and checks read tracking against a full re-evaluation of every query and
-// selection.
+// Changes a state at random and checks read tracking against full re-evaluation of each query and selection.
 
 import { isDeepStrictEqual } from 'node:util'
 import { isSample } from '@quorate/test-support/sample'
