@@ -1,5 +1,4 @@
-// The public API for defining and running a service. Helpers for hand-written routes are in
-// `@quorate/server/http`.
+// The public API to define and run a service. Helpers for hand-written routes are in `@quorate/server/http`.
 
 export type { Identity } from '@quorate/client'
 export { Scope } from './access/prefixes.ts'

@@ -1,5 +1,4 @@
-// Exports of `@quorate/server/internal`. They are meant for Quorate's own packages, and may change in any
-// release.
+// Exports of `@quorate/server/internal`. They are for Quorate's own packages, and may change in any release.
 
 export type { TokenOptions } from './access/identities.ts'
 export {

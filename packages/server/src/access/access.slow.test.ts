@@ -336,8 +336,7 @@ test('the audit log names the identity behind each operator action, and no log s
 
   const audits = logged.map((line) => JSON.parse(line).audit).filter(Boolean)
 
-  // An action is logged twice, first with its body and then with its status. The anonymous request is not
-  // logged.
+  // An action is logged twice, first with its body, then with its status. The anonymous request is omitted.
   equal(
     audits.map(({ identity, method, url, status, body }) => [identity, `${method} ${url}`, status ?? body]),
     [

@@ -102,10 +102,7 @@ interface AdmissionOptions {
   /** True if requests without a valid credential count as those of an operator. */
   readonly insecure: boolean
 
-  /**
-   * True if a service has users. Their tokens then never count as an operator's, even if the node is
-   * insecure.
-   */
+  /** True if a service has users. Their tokens never count as an operator's, even on an insecure node. */
   readonly hasUsers: boolean
 
   readonly scheduler: FairScheduler
@@ -212,8 +209,7 @@ export class Admission {
       return isValid ? undefined : explainDenial(node, presented, { isUpToDate: true })
     }
 
-    // A third-party web page does not know the token, but a browser sends its client certificate
-    // automatically.
+    // A third-party page does not know the token, but a browser sends its client certificate automatically.
     const isDeliberate = presented.kind === 'token'
     return this.#withWatch({ identity, credential: presented.sha256, isDeliberate, checkAgain })
   }
@@ -256,10 +252,7 @@ function markAdmitted(socket: Socket, admitted: Admitted): Admitted {
   return admitted
 }
 
-/**
- * A lookup alone is not enough, because it misses revoked tokens and, on a node that is cut off, the newest
- * ones.
- */
+/** A lookup alone would miss revoked tokens and, on a node that is cut off, the newest ones. */
 function isGroupToken({ identities }: AdmissionHost, token: string): boolean {
   return token.startsWith(tokenPrefix) || identities.find('token', hashToken(token)) !== undefined
 }
@@ -322,9 +315,7 @@ function mustCatchUp(
   return mayChange && !node.replica.hasQuorum
 }
 
-/**
- * Waits until the replica has everything that the group has confirmed so far. Returns false if that fails.
- */
+/** Waits until the replica has everything that the group has confirmed. Returns false if that fails. */
 async function tryCatchUp(node: AdmissionHost): Promise<boolean> {
   try {
     await node.barrier()

@@ -176,9 +176,7 @@ export class Identities {
     await this.#store.update(delegationName(sha256), () => undefined)
   }
 
-  /**
-   * Adds a token that only this node accepts. This works without a majority, so give the token a short TTL.
-   */
+  /** Adds a token that only this node accepts. It works without a majority, so give the token a short TTL. */
   addLocally(sha256: string, holder: Holder): void {
     for (const [hash, existing] of this.#localTokens) {
       if (hasExpired(existing)) this.#localTokens.delete(hash)

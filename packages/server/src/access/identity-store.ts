@@ -28,9 +28,7 @@ interface Tombstone {
   readonly untilMs: number
 }
 
-/**
- * An identity without credentials no longer exists, but its record is kept for the sake of its tombstones.
- */
+/** An identity without credentials no longer exists, but its record is kept for its tombstones. */
 type StoredRecord = (IdentityRecord | { readonly credentials?: never }) & {
   readonly tombstones?: readonly Tombstone[]
 }

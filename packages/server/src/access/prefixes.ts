@@ -1,6 +1,5 @@
 // Permissions by prefix. An identity can be restricted to names (such as keys or locks) that start with
-// certain prefixes. Each route declares how it treats restricted identities, and denies them if it declares
-// nothing.
+// certain prefixes. Each route declares how it treats restricted identities, or else it denies them.
 
 import type { Identity } from '@quorate/client'
 import type { TableRange } from '@quorate/core'
@@ -9,8 +8,7 @@ import { RequestError } from '../errors.ts'
 /**
  * How a route treats restricted identities:
  *
- * - `{ KIND: PARAMETER }`: the path parameter is a name of this kind, and must start with one of the
- *   prefixes.
+ * - `{ KIND: PARAMETER }`: the path parameter is a name of this kind and must start with one of the prefixes.
  * - `scoped`: the handler uses a `Scope` to check the names in the request and to filter the response.
  * - `nameless`: neither the request nor the response involves a name.
  * - `unrestricted`: the route denies them.

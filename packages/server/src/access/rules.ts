@@ -10,9 +10,7 @@ export const roles = ['reader', 'client', 'operator'] as const satisfies Role[]
 
 export type Role = Identity['role']
 
-/**
- * All roles. `fencer` is outside the hierarchy: it includes no other role, and only `operator` includes it.
- */
+/** All roles. `fencer` stands apart: it includes no other role, and only `operator` includes it. */
 export const identityRoles = [...roles, 'fencer'] as const satisfies Role[]
 
 export interface Rule {

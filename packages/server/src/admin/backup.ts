@@ -48,8 +48,7 @@ export function addBackupRoute(app: Routes, { node, keepState }: RouteHost): voi
     stream.once('close', releaseQuota)
     finished(reply.raw, () => stream.destroy())
 
-    // Once the response has started, the client only sees its connection close, so the cause has to be
-    // logged.
+    // Once the response has started, the client only sees its connection close, so the cause must be logged.
     stream.once('error', (err) => log.error({ err }, 'A backup has failed'))
 
     return reply.type(backupType).header('cache-control', 'no-store').send(stream)

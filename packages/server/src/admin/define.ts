@@ -30,8 +30,7 @@ export const nodeidSchema = z.int().min(1).max(0xffff_ffff).describe('Node id')
 
 /**
  * Options for an operator's command that has no sequence number, because it works without a majority or takes
- * several steps. The group cannot recognize a duplicate of such a command; see C4.7 for the risk in each
- * case.
+ * several steps. The group cannot recognize duplicates of such a command; see C4.7 for the risk in each case.
  */
 export const unsequencedCommand = { role: 'operator', idempotent: true } as const
 

@@ -23,8 +23,7 @@ import { identityQueries, tokenCommands } from './tokens/operations.ts'
 /**
  * Creates the admin service for one node.
  *
- * @param prefixKinds the kinds of names, such as `keys` or `locks`, that an identity can be restricted to by
- * prefix
+ * @param prefixKinds the kinds of names, such as `keys` or `locks`, that a prefix can restrict an identity to
  */
 export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]): Mount {
   const logOperations = createLogOperations()

@@ -1,5 +1,4 @@
-// The application that serve.long.test.ts runs: a counter as a service, with the additional option
-// `--greeting`.
+// The application that serve.long.test.ts runs: a counter as a service, with the extra option `--greeting`.
 
 import { allow } from '../adapters/http/access.ts'
 import { counter, counterRoutes, counterService } from '../counter.test-support.ts'

@@ -2,8 +2,7 @@
 // `--dev` it runs three nodes in one process. Given a subcommand, or verb, it acts as a client or an
 // administration tool instead (see verbs.ts).
 //
-// `startNode` opens the node itself. This file adds the command line, signal handling and systemd
-// integration.
+// `startNode` opens the node itself. This file adds the command line, signal handling and systemd support.
 
 import { once } from 'node:events'
 import { type Machine, QuorateError } from '@quorate/core'
@@ -70,9 +69,7 @@ export interface ServiceCli<M extends Machine, Own = object> {
   /** Group of replicas, unless `--group` overrides it. Default: the name of the binary. */
   readonly group?: string
 
-  /**
-   * Prefix of the keys in Corosync's map, unless `--config-prefix` overrides it. Default: `quorate.GROUP.`
-   */
+  /** Key prefix in Corosync's map, unless `--config-prefix` overrides it. Default: `quorate.GROUP.` */
   readonly configPrefix?: string
 
   /** Adds service-specific options. Each can also be set by an environment variable. */
@@ -361,9 +358,7 @@ async function runUntilStopped<M extends Machine, Own>(
   }
 }
 
-/**
- * Picks out the common options, because a service-specific option's name may mean something else to a node.
- */
+/** Picks the common options, because a service-specific option's name may mean something else to a node. */
 function toStartOptions(options: Options): StartOptions {
   const { group, storage, dev, policy, acceptHistory, configPrefix } = options
   const { host, port, directPort, advertise, allowHost: allowedHosts = [] } = options

@@ -1,5 +1,4 @@
-// The audit log records who changed what, as lines in the service's log. All protocols of a node share one
-// `Audit`.
+// The audit log records who changed what, in the service's log. All protocols of a node share one `Audit`.
 //
 // An action is an audited request that has passed all checks. It gets one line before it runs and another
 // with its status. These lines are never dropped: if a client exceeds its limit, its next action is rejected
@@ -12,9 +11,7 @@ import { RequestError } from '../errors.ts'
 import { hasShare } from '../overload/limits.ts'
 import { type Log, MinuteSums } from '../overload/log-limits.ts'
 
-/**
- * Writes an audit line without any rate limit. Use it only for events that unprivileged clients cannot cause.
- */
+/** Writes an audit line without a rate limit. Use only for events that unprivileged clients cannot cause. */
 export const writeAudit = (log: Log, identity: string, text: string, facts: object): void =>
   log.info({ audit: { identity, ...facts } }, `Audit: '${identity}' ${text}`)
 

@@ -76,8 +76,7 @@ for (const showsBugs of [false, true]) {
 
     const messages = errors.map(({ message, details }) => `${message} ${details['stack']}`)
 
-    // These are the three calls that run `secretBug` directly: `submit.crash`, `query.throws` and
-    // `watch.throws`.
+    // These three calls run `secretBug` directly: `submit.crash`, `query.throws` and `watch.throws`.
     for (const index of [0, 3, 7]) {
       ;(showsBugs ? match : not.match)(messages[index] as string, /: secret .*secretBug/s)
     }

@@ -54,10 +54,7 @@ export class Dispatcher {
     this.#options = options
   }
 
-  /**
-   * Returns the services whose users may call a target. Without a target, returns all services that have
-   * users.
-   */
+  /** Lists the services whose users may call a target. Without a target, returns all services with users. */
   findUserSources(target?: Target): UserSource[] {
     const services = target === undefined || target.newest.admitsAllUsers ? this.services : [target.service]
     return services.flatMap((service) => findRunning(service, this.#options.replica).users ?? [])
@@ -72,8 +69,7 @@ export class Dispatcher {
    * Checks a call (C1.1) and returns a function that runs it. Call both in the client's turn of the
    * `FairScheduler`. A query's function may be called again if its first result had to be dropped.
    *
-   * @param decode reads the request. It only runs if some version admits the client, and its errors are
-   * audited
+   * @param decode reads the request. It only runs if a version admits the client, and its errors are audited
    * @throws {RequestError} for every kind of failure, as does the returned function
    */
   prepare(target: Target, peer: Peer, decode: () => CallRequest): () => Promise<CallResult> {

@@ -94,9 +94,7 @@ interface Attack {
   readonly holdMs?: number
 }
 
-/**
- * Each sender makes a call on a new connection, which stays open until `abortCalls`, and returns the status.
- */
+/** Each sender calls on a new connection, which stays open until `abortCalls`, and returns the status. */
 const senders = {
   async http({ path, holdMs, ...call }: Attack): Promise<number> {
     const { signal } = disconnect

@@ -161,8 +161,7 @@ export function progressAfter(error: unknown): Progress {
 
 /**
  * Rethrows an error with the outcome `unknown`. Use it for a step that follows a change, because the call is
- * then partly applied even if this step was not. Clients retry such a call for longer, as they do during a
- * stall.
+ * then partly applied even if this step was not. Clients retry such a call for longer, as during a stall.
  */
 export function failAfterChange(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
@@ -175,9 +174,7 @@ export function formatFailure({ code, message, details }: RequestError): object 
   return { error: Object.assign({ code, message }, details, { code, message }) }
 }
 
-/**
- * Wraps an unexpected error from a query or a watch in a `ServiceBug`, and returns other errors unchanged.
- */
+/** Wraps an unexpected error from a query or watch in a `ServiceBug`, and returns other errors unchanged. */
 export function wrapQueryError(name: string, error: unknown): unknown {
   const isExpected = isOperationalError(error) || error instanceof Rejection || error instanceof RequestError
   if (isExpected) return error

@@ -101,10 +101,7 @@ const accountInput = z.object({ account: z.string() })
 /** The service version of each `setup` call, on any node, that has not been cleaned up yet. */
 export const setUp: number[] = []
 
-/**
- * Returns hooks that reveal which version of the service is active, by its tokens, its metric and its
- * context.
- */
+/** Returns hooks that reveal which version of the service is active, by its tokens, metric and context. */
 const versionHooks = (version: number) => ({
   authenticate(token: string) {
     seen.tokens.add(token)

@@ -1,5 +1,4 @@
-// Tests operations that wait, paginate and stream, written the way a user of `defineService` and `connect`
-// would.
+// Tests operations that wait, paginate and stream, written as a user of `defineService` and `connect` would.
 
 import type { Stream } from '@quorate/client'
 import { type Connection, connect, type Page } from '@quorate/client'

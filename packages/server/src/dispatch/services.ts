@@ -43,9 +43,7 @@ export interface Target<Owner = OpenService> {
   /** The operation of the newest version that has one. */
   readonly newest: AnyOperation
 
-  /**
-   * The most permissive rule of any version, which lets an adapter reject a request before reading its input.
-   */
+  /** The most permissive rule of any version, so that an adapter can reject a request before reading it. */
   readonly rule: Rule
 
   /** `null` if no version is audited. */

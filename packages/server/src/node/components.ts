@@ -4,8 +4,7 @@
 // 1. `NodeBase`: the open replica, and the arguments that the node was opened with.
 // 2. `Monitoring`: the status, metrics and timeline that operators see.
 // 3. `CallControl`: the limits and deadlines that apply to calls from clients.
-// 4. `Components`: all of the above plus the settings, which is everything that services and the dispatcher
-//    need.
+// 4. `Components`: all of the above plus the settings, which is all that services and the dispatcher need.
 
 import type { ConfiguredNode, LiveConfig, NodeList, QuorumSettings } from '@quorate/cmap-config'
 import type { LocalMap } from '@quorate/cmap-config/internal'
@@ -238,9 +237,7 @@ export function createHost(components: Components, listeningUrl: () => string | 
   }
 }
 
-/**
- * Creates the components that a request passes through, which the HTTP application and the dispatcher share.
- */
+/** Creates the components that a request passes through, which the HTTP application and dispatcher share. */
 export function createRequestPath(components: Components, node: ServiceNode): AppOptions {
   const { definition, options, resources, log, majority, scheduler } = components
   const failures = new Failures(limitErrors(node.log), () => majority.isPresent, options.showsBugs)

@@ -40,10 +40,7 @@ export interface DevOptions<M extends Machine = Machine>
 
 const nodeids: readonly number[] = [1, 2, 3]
 
-/**
- * Throws if a machine is newer than the group's version and its `previous` chain does not reach back that
- * far.
- */
+/** Throws if a machine is newer than the group's version and its `previous` chain does not reach it. */
 function checkSupportsVersion({ version, previous }: Machine, groupVersion: number): void {
   if (version <= groupVersion) return
 

@@ -49,9 +49,7 @@ export class Majority {
 
   #probeInFlight: AbortController | null = null
 
-  /**
-   * @param onLost called when `check` starts to throw, so that waiting requests can fail with the same error
-   */
+  /** @param onLost called when `check` starts to throw, so that waiting requests fail with the same error */
   constructor(replica: Replica, graceMs: () => number, onLost: (error: QuorateError) => void) {
     this.#replica = replica
     this.#graceMs = graceMs
@@ -76,8 +74,7 @@ export class Majority {
 
   /** How long the group recently took to commit an entry or, if it is idle, to confirm a probe (C2.7). */
   get latencyMs(): number {
-    // Use the newer measurement. In an idle group, one slow commit would otherwise extend the deadlines
-    // forever.
+    // Use the newer measurement. In an idle group, one slow commit would otherwise extend deadlines forever.
     return this.#probeMs ?? this.#replica.internals.commitMs
   }
 

@@ -185,8 +185,7 @@ async function startServices<M extends Machine>(components: Components): Promise
   // The settings can only start now that every service has declared its own.
   components.settings.start()
 
-  // Added last so that it runs first. Otherwise, nodes that shut down together would report each other as
-  // missing.
+  // Added last so that it runs first. Otherwise, nodes that stop together would report each other as missing.
   resources.add({ close: components.stopReplicaReports })
 
   return {

@@ -20,9 +20,7 @@ export interface NodeOptions extends AccessOptions {
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
 
-  /**
-   * If this comes from `openStorage`, the metrics also cover its syncs, and the status reports its archives.
-   */
+  /** If this comes from `openStorage`, the metrics cover its syncs, and the status reports its archives. */
   readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync' | 'archiveCount'>>) | undefined
 
   /** As in `openReplica`. */
@@ -84,9 +82,6 @@ export interface NodeOptions extends AccessOptions {
    */
   readonly meetsOtherGroups?: boolean | undefined
 
-  /**
-   * Cancels the opening of the replica, which otherwise waits as long as another process holds this node's
-   * vote.
-   */
+  /** Cancels opening the replica, which otherwise waits as long as another process holds this node's vote. */
   readonly signal?: AbortSignal | undefined
 }

@@ -1,6 +1,5 @@
-// Sets up and closes the services of a node. To allow rolling upgrades, a service can bring its earlier
-// versions along. Each version gets its own instance, which is closed once the group has switched to a later
-// one.
+// Sets up and closes the services of a node. To allow rolling upgrades, a service can include its earlier
+// versions. Each version gets its own instance, which is closed once the group switches to a later one.
 
 import { QuorateError, type Replica } from '@quorate/core'
 import type { Registry } from 'prom-client'

@@ -23,10 +23,7 @@ const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
 /** The fraction of the limit that calls can reserve. */
 const reservableShare = 3 / 4
 
-/**
- * The fraction of the limit that is set aside for the running calls of identities, and again for those of
- * users.
- */
+/** The fraction of the limit reserved for the running calls of identities, and again for those of users. */
 const runningShare = 1 / 16
 
 /**
@@ -35,10 +32,7 @@ const runningShare = 1 / 16
  */
 const singleHolderShare = 5 / 8
 
-/**
- * Eviction has to examine all holders, so it frees some extra memory and goes down to this fraction of
- * `heldBytesMax`.
- */
+/** Eviction must examine all holders, so it frees extra memory, down to this fraction of `heldBytesMax`. */
 const evictionTarget = 7 / 8
 
 /** Anything smaller than this takes less memory than the connection itself, and is not counted. */
@@ -64,9 +58,7 @@ export class CallMemory {
   /** The holder that has made no progress for the longest time comes first. */
   readonly #held = new TransientMap<Holder, Held>()
 
-  /**
-   * Reference counts for responses. Thousands of long polls may share one response, which counts only once.
-   */
+  /** Reference counts for responses. Thousands of long polls may share one, which counts only once. */
   readonly #sharedResponses = new Map<Buffer, { holders: number; readonly bytes: number }>()
 
   readonly #reservedByClient = new Map<string, number>()
@@ -136,9 +128,7 @@ export class CallMemory {
     this.#add(holder, { bytes: this.#capped(bytes), response, progressAtMs: performance.now() })
   }
 
-  /**
-   * Like `set`, but for an old state. Its growth does not count as progress, so it never causes backpressure.
-   */
+  /** Like `set`, but for an old state. Its growth is not progress, so it never causes backpressure. */
   pin(holder: Holder, bytes: number): void {
     this.delete(holder)
     this.#add(holder, { bytes: this.#capped(bytes), response: null, progressAtMs: Number.NEGATIVE_INFINITY })
@@ -153,10 +143,7 @@ export class CallMemory {
     if (held.response !== null) this.#releaseResponse(held.response)
   }
 
-  /**
-   * Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after
-   * `sinceMs`.
-   */
+  /** Returns the bytes of a client's holders that keep at least `bytesMin` and progressed after `sinceMs`. */
   countActive(client: string, bytesMin: number, sinceMs: number): number {
     let sum = 0
     for (const [holder, { bytes, response, progressAtMs }] of this.#held) {

@@ -20,9 +20,7 @@ export const strangersShare = 1 / 16
 /** Returns the name of a client until it is admitted. */
 export const nameStranger = (address: string | undefined): string => `address ${address}`
 
-/**
- * Returns the name of an admitted client. Anonymous clients of an insecure node are told apart by address.
- */
+/** Returns an admitted client's name. Anonymous clients of an insecure node are told apart by address. */
 export const nameAdmitted = ({ name, isProven }: Identity, address: string | undefined): string =>
   isProven ? `identity ${name}` : `anybody ${address}`
 

@@ -1,7 +1,6 @@
 // Limits how much client work can be in the log ahead of a lease renewal (C6.6). Replicas apply commands in
 // order, so if a node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Excess
-// commands are queued here instead, and deficit round robin gives their clients equal shares of the apply
-// time.
+// commands are queued here instead, and deficit round robin gives their clients equal shares of apply time.
 //
 // A command is open from its submission until its outcome is known. Its cost, the time needed to apply it, is
 // only known afterwards, so it is estimated from its flow: the same client's recent commands with the same
@@ -235,10 +234,7 @@ export class CommandWindow {
     return { client, flow }
   }
 
-  /**
-   * Gives an unmeasured flow the overall estimate, unless it has open commands that were charged at another
-   * one.
-   */
+  /** Gives an unmeasured flow the overall estimate, unless it has open commands charged at another one. */
   #seedEstimate(flow: Flow): void {
     if (flow.samples === 0 && flow.slots.open === 0) flow.costMs = this.#overallEstimate.costMs
   }

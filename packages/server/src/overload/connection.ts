@@ -17,9 +17,7 @@ import { WriteLimit } from './write-limit.ts'
  * API. bound-clients.test.ts fails if Node.js changes them, or changes how its parser listens to the socket.
  */
 interface HttpSocket extends Socket {
-  /**
-   * True while Node.js waits for the client to read. It then accepts no bytes, and later resumes the socket.
-   */
+  /** True while Node.js waits for the client to read. It accepts no bytes, and later resumes the socket. */
   readonly _paused?: boolean
 
   /** `null` once the connection no longer speaks HTTP. */
@@ -88,9 +86,7 @@ export class Connection implements Holder {
   #isReadScheduled = false
   #isReleased = false
 
-  /**
-   * Bytes that may be parsed even though other work is queued. Positive only during this connection's turn.
-   */
+  /** Bytes that may be parsed even if other work is queued. Positive only during this connection's turn. */
   #creditBytes = 0
 
   /** Estimated memory of the request that has been partly parsed. */

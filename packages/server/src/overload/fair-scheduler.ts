@@ -38,9 +38,7 @@ type Lane = Map<string, Queues>
 /** Stands in for the client when it is not known. */
 export const nobody = ''
 
-/**
- * The connection or call that a task belongs to. A bare client name acts as a requester that never closes.
- */
+/** The connection or call that owns a task. A bare client name acts as a requester that never closes. */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
 
 export const clientName = (requester: Requester): string =>
@@ -102,9 +100,7 @@ export class FairScheduler {
     }
   }
 
-  /**
-   * Like `run`, but passes on the task's result or error. The code that awaits it counts as part of the task.
-   */
+  /** Like `run`, but passes on the task's result or error. Code that awaits it counts as part of the task. */
   call<T>(requester: Requester, stage: Stage, task: () => T): T | Promise<T> {
     // The call that is already running may carry on. A bare name does not qualify, because it can stand for
     // many calls.
@@ -130,10 +126,7 @@ export class FairScheduler {
     )
   }
 
-  /**
-   * Like `waiting.then(next)`, but schedules the continuation as the client's work, even if `waiting`
-   * rejects.
-   */
+  /** Like `waiting.then(next)`, but schedules `next` as the client's work, even if `waiting` rejects. */
   after<Value, T>(
     requester: Requester,
     stage: Stage,
@@ -176,10 +169,7 @@ export class FairScheduler {
     return this.hasTime() && !this.#hasQueuedWork
   }
 
-  /**
-   * Runs a short task immediately, bypassing the queues. Any work that it schedules is charged to
-   * `requester`.
-   */
+  /** Runs a short task immediately, skipping the queues. Work that it schedules is charged to `requester`. */
   runFor<T>(requester: Requester, task: () => T): T {
     const outer = this.#client
     this.#client = requester

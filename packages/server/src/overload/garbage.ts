@@ -4,8 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 
 /**
  * Makes V8 collect garbage whenever the heap has grown by half. By default, V8 lets the heap of a busy
- * process grow to as much as four times its live size, so a flood of requests would take hundreds of
- * megabytes.
+ * process grow to up to four times its live size, so a flood of requests would take hundreds of megabytes.
  *
  * Because this affects the whole process, `serve` calls it but `startNode` and `openNode` do not.
  */

@@ -9,10 +9,7 @@ import { RequestError } from '../errors.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
-/**
- * After this long, a search returns what it has found so far, and the client can continue with another
- * request.
- */
+/** After this long, a search returns what it has found, and the client can continue with another request. */
 export const searchMs = 1_000
 
 const dayMs = 86_400_000

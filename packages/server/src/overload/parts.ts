@@ -1,6 +1,5 @@
 // Sends a long response or a stream in short parts, each in the client's turn of the `FairScheduler`. The
-// data that is being split is called a chunk, and is either the whole response or the last read from the
-// stream.
+// data being split is called a chunk, and is either the whole response or the last read from the stream.
 
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
@@ -23,18 +22,13 @@ type Chunk = Buffer | string
 const continuationBytesMax = 3
 const isContinuationByte = (byte = 0): boolean => byte >> 6 === 0b10
 
-/**
- * Returns the memory that a chunk takes. A single non-ASCII character can make V8 use two bytes for every
- * character.
- */
+/** Returns a chunk's memory. A single non-ASCII character can make V8 use two bytes for every character. */
 export function measureBytes(chunk: Chunk): number {
   const isSingleByte = Buffer.byteLength(chunk) === chunk.length
   return isSingleByte ? chunk.length : 2 * chunk.length
 }
 
-/**
- * Returns the part of a chunk that begins at `start`, shortened if necessary to avoid splitting a character.
- */
+/** Returns the part of a chunk from `start`, shortened if necessary to avoid splitting a character. */
 export function cutPart(chunk: Chunk, start: number, length = partLength): Chunk {
   let end = start + length
 

@@ -53,10 +53,7 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
    */
   scope(kind: Scopes): Scope
 
-  /**
-   * Performs a linearizable read like `ServiceNode.read`, or reads this node's local state if `isStale` is
-   * set.
-   */
+  /** Reads linearizably like `ServiceNode.read`, or reads this node's local state if `isStale` is set. */
   read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>>
 
   /**
@@ -96,8 +93,7 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
    * schema replaces the machine's. The response waits for the command even if the operation does not.
    *
    * If the client retries, the operation runs again and its command returns the original outcome. Derive the
-   * operation's result from that outcome rather than from a read, since the state may have changed in
-   * between.
+   * operation's result from that outcome rather than from a read, because the state may have changed since.
    *
    * A call can submit only one command. `submit` throws if it is used a second time, or after the operation
    * has failed. Commands that bypass it, such as those sent with `node.submit`, can be applied twice.

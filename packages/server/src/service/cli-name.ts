@@ -7,9 +7,8 @@ let currentCliName = 'quorate'
 let optionSource: OptionSource = 'code'
 
 /**
- * Returns the name of this process's CLI. `serve` sets it, so it is not available yet while modules are
- * loading. An application that does not call `serve` has no CLI, and its operators use `quorate` with
- * `--url`.
+ * Returns the name of this process's CLI. `serve` sets it, so it is unavailable while modules are loading. An
+ * application that never calls `serve` has no CLI, and its operators use `quorate` with `--url`.
  */
 export const cliName = (): string => currentCliName
 
@@ -17,9 +16,7 @@ export function setCliName(name: string): void {
   currentCliName = name
 }
 
-/**
- * Chooses the wording that fits how this node was configured: on a command line, or in an application's code.
- */
+/** Chooses the wording that fits how this node was configured: on a command line, or in application code. */
 export function phrase(wordings: Readonly<Record<OptionSource, string>>): string {
   return wordings[optionSource]
 }

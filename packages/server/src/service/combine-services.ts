@@ -17,9 +17,7 @@ export interface ServiceCombination<Parts extends ServiceParts> {
   /** A positive integer. Increment it whenever you add a part or upgrade parts to their next versions. */
   readonly version: number
 
-  /**
-   * The previous version of this combination, which the group keeps running until all voters are upgraded.
-   */
+  /** The previous version of this combination, which the group runs until all voters are upgraded. */
   readonly previous?: Service
 
   /** The name of each part is its namespace, and starts the names of its settings. */

@@ -37,8 +37,7 @@ export interface OperationOptions<Input, Kinds extends string = string> {
    *
    * - A function returns the names that the parsed input refers to, as in `({ pool }) => ({ pools: pool })`.
    *   The caller needs a matching prefix for each.
-   * - `scoped` means that the operation involves no names, or checks and filters them itself with
-   *   `Call.scope`.
+   * - `scoped` means the operation involves no names, or checks and filters them itself with `Call.scope`.
    */
   readonly names?: ((input: Input) => Names<Kinds>) | 'scoped'
 }
@@ -136,15 +135,10 @@ export type Feed<Value, State = unknown> = (
 
 /** The changes since a feed's last call. It is valid only during this call. */
 export interface Since<State = unknown> {
-  /**
-   * Iterates over the changes to the selected rows of `state`. A row that left the selection counts as
-   * deleted.
-   */
+  /** Yields the changes to the selected rows of `state`. A row that left the selection counts as deleted. */
   changes<Row>(rows: Rows<Row>): Iterable<{ key: string; before: Row | undefined; after: Row | undefined }>
 
-  /**
-   * Iterates over the new log entries. It may skip leading entries that changed nothing that the feed read.
-   */
+  /** Yields the new log entries. It may skip leading entries that changed nothing that the feed read. */
   entries(): Iterable<HistoryEntry<State>>
 }
 
@@ -190,9 +184,7 @@ export interface WatchOperation
   readonly kind: 'watches'
 }
 
-/**
- * The parts of a machine that an operation can use. It also works with any later version that has this shape.
- */
+/** The parts of a machine that an operation can use. It also works with any later version of this shape. */
 export interface MachineShape<M> {
   readonly state: StateOf<M>
   readonly submit: ParsedCommands<M>

@@ -3,9 +3,7 @@
 import type { Schema } from '@quorate/core'
 import { z } from 'zod'
 
-/**
- * Returns an object schema that rejects unknown parameters, so that a misspelled one is not silently ignored.
- */
+/** Returns an object schema that rejects unknown parameters, so that a typo is not silently ignored. */
 export const strict = <Shape extends z.core.$ZodLooseShape>(
   shape: Shape,
 ): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: describeUnknownKeys })

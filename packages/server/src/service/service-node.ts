@@ -176,10 +176,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#host.status()
   }
 
-  /**
-   * The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node
-   * list.
-   */
+  /** Nodes in this host's corosync.conf, as of the last reload. Empty unless the node follows a node list. */
   get nodeList(): readonly ConfiguredNode[] {
     return this.#host.listNodes()
   }
@@ -211,9 +208,8 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * URL of the web page, for links that are sent to people. This is the URL that this node advertises, or
-   * failing that, another node's, or the address that this node listens on. `null` until one of these is
-   * known.
+   * URL of the web page, for links sent to people. This is the URL that this node advertises, or failing
+   * that, another node's, or this node's listening address. `null` until one of these is known.
    */
   get pageUrl(): string | null {
     return this.#host.pageUrl()
@@ -271,10 +267,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#afterRead(read, select)
   }
 
-  /**
-   * Like `read`, for routes that need no state. It also works while the group runs an older version of the
-   * machine.
-   */
+  /** Like `read`, for routes that need no state. Also works while the group runs an older machine version. */
   barrier(): Promise<void> {
     this.#host.majority.check()
     return this.#afterRead(this.#barriers.read(), () => {})
@@ -312,8 +305,7 @@ export class ServiceNode<M extends Machine = Machine> {
     const { scheduler } = this.#host
     const { client } = scheduler
 
-    // All unknown clients share one queue, in which `resume` would make each iteration wait for another to
-    // finish.
+    // All unknown clients share one queue, in which `resume` would make each iteration wait for another.
     const stage = client === nobody ? 'begin' : 'resume'
 
     for (const item of items) {
@@ -323,10 +315,7 @@ export class ServiceNode<M extends Machine = Machine> {
     }
   }
 
-  /**
-   * Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first
-   * `await`.
-   */
+  /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the first `await`. */
   after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
     const { scheduler } = this.#host
     return scheduler.after(scheduler.client, 'handle', waiting, next)

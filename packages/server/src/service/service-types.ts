@@ -74,9 +74,7 @@ type RuleOf<Entry> = Entry extends { readonly rule: infer Rule } ? Rule : Entry
 
 type ResultSchemaOf<Entry> = Extract<Field<RuleOf<Entry>, 'result'>, Schema>
 
-/**
- * The type that the client receives when an entry returns `Value`, after any `result` schema has parsed it.
- */
+/** The type that the client gets when an entry returns `Value`, after any `result` schema has parsed it. */
 type Sent<Entry, Value> = [ResultSchemaOf<Entry>] extends [never] ? Value : OutputOf<ResultSchemaOf<Entry>>
 
 /** A method of the client. Its argument is optional if the input may be `undefined`. */
@@ -95,10 +93,7 @@ export type CommandCalls<M, Entries> = {
       : never
 }
 
-/**
- * Like `CommandCalls`, for queries or watches. A watch that returns rows reaches the client as a list of
- * changes.
- */
+/** Like `CommandCalls`, for queries or watches. A watch of rows reaches the client as a list of changes. */
 export type ReadCalls<K extends Kind, Entries> = {
   readonly [Name in keyof Entries]: Entries[Name] extends (...args: never) => infer Value
     ? ClientCall<

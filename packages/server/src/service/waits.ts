@@ -8,9 +8,7 @@ import { getHeapStatistics } from 'node:v8'
 import type { Replica } from '@quorate/core'
 import { Readers, type ReadSet, recordReads } from '@quorate/core/internal'
 
-/**
- * A one-shot subscription to a change. Its getters first catch up with the replica, so they are never stale.
- */
+/** A one-shot subscription to a change. Its getters catch up with the replica, so they are never stale. */
 export interface Wait {
   /** True once something that was read may have changed, and after `cancel`. */
   readonly isOver: boolean
@@ -52,10 +50,7 @@ export class Waits<State = unknown> {
   readonly #readers = new Readers<Waiter>(getHeapStatistics().heap_size_limit * heapShare)
   readonly #eventWaiters = new Set<Waiter>()
 
-  /**
-   * The subscription to the history. It starts with the first wait, and stops at the first change that finds
-   * none.
-   */
+  /** The history subscription. It starts at the first wait and stops at the first change that finds none. */
   #subscription: { baseline: Baseline; readonly stop: () => void } | null = null
 
   /** The read set of the function that `track` is running; `null` outside of `track`. */
@@ -113,8 +108,7 @@ export class Waits<State = unknown> {
   }
 
   #createWaiter(wake: () => void): Waiter {
-    // A row may change and then change back, so the baseline must be exactly the state that the new wait
-    // read.
+    // A row may change and change back, so the baseline must be exactly the state that the new wait read.
     this.#catchUp()
 
     this.#subscription ??= {
@@ -180,8 +174,7 @@ export class Waits<State = unknown> {
 
   /** Marks the waits that a change affects as over, and returns them. */
   #finishAffected(previous: Baseline, current: Baseline): Waiter[] {
-    // After a snapshot or a migration, the new state is not derived from the old one, so every wait is
-    // affected.
+    // After a snapshot or migration, the state does not derive from the old one, so every wait is affected.
     const hasGap =
       current.state === undefined ||
       current.indexScope !== previous.indexScope ||

@@ -19,10 +19,7 @@ const uncompressedFlag = 0
 
 const statusMessageLengthMax = 1_000
 
-/**
- * Incoming chunks are merged below this size, or a request sent byte by byte would take a hundred times its
- * size.
- */
+/** Smaller incoming chunks are merged, or a request sent byte by byte would take a hundred times its size. */
 const mergedChunkBytes = 4_096
 
 /**
@@ -48,10 +45,7 @@ interface ExchangeConnection {
 const notStalled = Number.POSITIVE_INFINITY
 
 export class Exchange implements Holder {
-  /**
-   * The time since which we have waited for the client to complete a request or read a response, or
-   * `notStalled`.
-   */
+  /** When we started waiting for the client to complete a request or read a response, or `notStalled`. */
   stalledSinceMs = notStalled
 
   /** See `Responder`. The flow control of HTTP/2 shows the progress of each part. */
@@ -121,9 +115,7 @@ export class Exchange implements Holder {
     this.#reportMemory()
   }
 
-  /**
-   * Calls the listener once the exchange is no longer open, even if the client has yet to read the status.
-   */
+  /** Calls the listener once the exchange is no longer open, even if the client has not read the status. */
   onClose(listener: () => void): () => void {
     this.#closeListeners.push(listener)
     return () => {
@@ -186,8 +178,7 @@ export class Exchange implements Holder {
   async write(message: Uint8Array): Promise<void> {
     const stream = this.#stream
 
-    // Only the first part is copied behind the prefix, because copying a long response would double its
-    // memory.
+    // Only the first part is copied behind the prefix, as copying a long response would double its memory.
     const firstPart = this.#startMessage(message.subarray(0, partLength), message.length)
 
     // The write is the main cost of a short response, so batch those from one turn of the event loop.

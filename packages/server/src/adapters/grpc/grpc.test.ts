@@ -1,5 +1,4 @@
-// Only a service that speaks gRPC accepts HTTP/2. The calls themselves are covered by the etcd API tests in
-// services/store.
+// Only a service that speaks gRPC accepts HTTP/2. The etcd API tests in services/store cover the calls.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

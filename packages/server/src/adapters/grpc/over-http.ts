@@ -10,9 +10,7 @@ export const allowRpc = (method: RpcRule): { readonly config: FastifyContextConf
   config: { ...toRule(method.role), dispatchedAudit: toAuditRule(method, method.role) },
 })
 
-/**
- * Turns a request to a route with `allowRpc` into an RPC call. This clears `request.body`, so read it first.
- */
+/** Turns a request to an `allowRpc` route into an RPC call. This clears `request.body`, so read it first. */
 export function startHttpCall(rpc: RpcHost, method: RpcRule, reply: FastifyReply): AdmittedCall {
   const { request } = reply
   const peer = new HttpPeer(reply)

@@ -143,8 +143,7 @@ function watchCredential(request: FastifyRequest, response: ServerResponse, { wa
   response.once('close', stopWatching)
   if (response.socket !== null) return
 
-  // A pipelined response has no socket yet, and never emits `close` if the connection drops before it gets
-  // one.
+  // A pipelined response has no socket yet, and never emits `close` if the connection drops first.
   socket.once('close', stopWatching)
   response.once('socket', () => socket.off('close', stopWatching))
 }

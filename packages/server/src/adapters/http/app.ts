@@ -61,10 +61,7 @@ export interface AccessOptions extends EndpointOptions {
   /** Whether requests without a valid token are treated as an operator's. Default: false. */
   readonly insecure?: boolean | undefined
 
-  /**
-   * Additional host names by which clients reach this node. Web pages on these hosts may use it. Default:
-   * none.
-   */
+  /** Extra host names by which clients reach this node. Web pages on them may use it. Default: none. */
   readonly allowedHosts?: readonly string[]
 
   /**
@@ -73,23 +70,14 @@ export interface AccessOptions extends EndpointOptions {
    */
   readonly playgroundUrl?: string | undefined
 
-  /**
-   * How long a client may leave a response unread before it is disconnected, in milliseconds. Default:
-   * 60,000.
-   */
+  /** How long a client may leave a response unread before it is disconnected, in ms. Default: 60,000. */
   readonly unreadMs?: number
 
-  /**
-   * Whether clients see the message and stack trace of a bug in the service. Only for development. Default:
-   * false.
-   */
+  /** Whether clients see the message and stack of a service's bug. For development only. Default: false. */
   readonly showsBugs?: boolean | undefined
 }
 
-/**
- * Creates a node's application without listening yet. When it closes, it first responds to all waiting
- * requests.
- */
+/** Creates a node's application without listening. When it closes, it first responds to waiting requests. */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
   const { admission, audit, memory, failures, scheduler, status, title, log } = options
   const { allowedHosts = [], unreadMs = 60_000 } = options

@@ -22,8 +22,7 @@ import { addGauges } from '../../service/metrics.ts'
 declare module 'fastify' {
   interface FastifyReply {
     /**
-     * Sends the result of `build` with backpressure: a long response waits while its client is reading
-     * others.
+     * Sends the result of `build` with backpressure: a long response waits while its client reads others.
      *
      * @param build returns the encoded response, or the object whose `toJSON` gives it. It runs in the
      *   client's turn, and again after a wait, so it must not have side effects
@@ -160,9 +159,7 @@ function isAbandonedRead(request: FastifyRequest): boolean {
   return request.method === 'GET' || request.method === 'HEAD' || request.routeOptions.config.isSafe === true
 }
 
-/**
- * Splits streams and long responses into parts. A short response is sent whole, but its memory still counts.
- */
+/** Splits streams and long responses into parts. A short response is sent whole, but its memory counts. */
 function sendResponsesInParts(app: FastifyInstance, { scheduler }: BoundClientsOptions): void {
   app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
     const connection = connections.get(raw.socket)

@@ -2,8 +2,7 @@
 // can reach it, so without these checks any web page that such a user opens could use the service through
 // their browser.
 //
-// A page is foreign unless it comes from the same origin, from one of the group's nodes, or from an allowed
-// host.
+// A page is foreign unless it is from the same origin, from a node of the group, or from an allowed host.
 
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'

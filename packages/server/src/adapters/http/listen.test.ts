@@ -80,9 +80,7 @@ test('symbolic links still resolve after a socket file was created or deleted', 
   const folder = realpathSync(temporaryFolder('links'))
   const require = createRequire(import.meta.url)
 
-  /**
-   * Prepares a module behind a link, as pnpm installs them. Returns a check that Node.js finds its real path.
-   */
+  /** Prepares a module behind a link, as pnpm does. Returns a check that Node.js finds its real path. */
   function linkModule(name: string): () => void {
     const module = join(folder, `${name}.cjs`)
     const link = join(folder, `link-to-${name}.cjs`)

@@ -201,9 +201,7 @@ interface DescribedSchema {
   readonly jsonSchema?: Record<Side, (options: object) => object>
 }
 
-/**
- * Converts an input or result schema to JSON Schema, falling back to a placeholder if that is not possible.
- */
+/** Converts an input or result schema to JSON Schema, falling back to a placeholder if that fails. */
 function describeSchema(schema: Schema, side: Side): object {
   const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
   if (jsonSchema === undefined) return placeholderSchema(`${vendor} does not implement Standard JSON Schema`)

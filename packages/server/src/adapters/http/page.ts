@@ -1,5 +1,4 @@
-// Serves the web UI that all services share. Its files are public because they contain none of the group's
-// data.
+// Serves the web UI that all services share. Its files are public because they hold none of the group's data.
 
 import { loadPageFiles } from '@quorate/page'
 import type { FastifyReply } from 'fastify'

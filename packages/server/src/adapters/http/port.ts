@@ -118,10 +118,7 @@ export class Port {
   /** Arrivals by `connectionKey`, oldest first. */
   readonly #arrivals = new Map<string, Arrival>()
 
-  /**
-   * The remote address of each stranger, oldest first. Those that have since authenticated are removed
-   * lazily.
-   */
+  /** Each stranger's remote address, oldest first. Those that have since authenticated are removed lazily. */
   readonly #strangers = new Map<Socket, string>()
 
   #connectionCount = 0
@@ -143,8 +140,7 @@ export class Port {
   }
 
   /**
-   * Listens on this address instead of the previous one, without affecting open connections. Returns the port
-   * number.
+   * Listens on this address instead of the last one, without affecting open connections. Returns the port.
    *
    * @param host `null` for all addresses
    * @throws {Error} if the address cannot be bound, in which case the port no longer listens at all
@@ -281,8 +277,7 @@ export class Port {
 }
 
 /**
- * Chooses the oldest connections from the addresses that have the most, so that one host cannot lock out the
- * others.
+ * Chooses the oldest connections from the addresses with the most, so that one host cannot lock out others.
  *
  * @param connections the candidates, oldest first
  */

@@ -16,9 +16,7 @@ declare module 'fastify' {
   }
 }
 
-/**
- * Limits for validation errors. A short body can have tens of thousands of issues, each repeating a long key.
- */
+/** Limits for validation errors. A short body can have tens of thousands of issues, each with a long key. */
 const issueLimits = { count: 10, pathLength: 200, messageLength: 500 }
 
 /** Installs the parsers and validators. Call this before adding routes. */
@@ -52,8 +50,7 @@ export const namesParameter = {
 
 /**
  * Moves names from the query back into the path parameters, so that `/keys/-?name=a/b` addresses the key
- * `a/b`. Clients send names this way (see `protectNames`) because proxies may rewrite slashes and dots in a
- * path.
+ * `a/b`. Clients do this (see `protectNames`) because proxies may rewrite slashes and dots in a path.
  */
 function fillInNames(request: FastifyRequest): void {
   const params = request.params as Record<string, string>
@@ -121,8 +118,7 @@ export function describeIssues(part: string, { issues }: z.ZodError): string {
 }
 
 /**
- * Parses a JSON body. Returns `undefined` if it is empty, because many clients declare JSON without sending
- * any.
+ * Parses a JSON body. Returns `undefined` if it is empty, because many clients declare JSON but send none.
  *
  * @throws {RequestError} `body-too-large` or `bad-request`
  */

@@ -1,5 +1,4 @@
-// Creates a group's CA, node and client certificates. All keys are ECDSA P-256, which every TLS client
-// supports.
+// Creates a group's CA, node and client certificates. Keys are ECDSA P-256, which all TLS clients support.
 //
 // The X.509 library is slow to load, so import this module through `loadCertificates` in ca.ts.
 

@@ -38,10 +38,7 @@ export interface EndpointOptions {
 interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
 
-  /**
-   * Whether the node admits clients without a token. It then never opens its port to the network
-   * automatically.
-   */
+  /** Whether the node admits clients without a token. It then never exposes its port automatically. */
   readonly insecure: boolean
 
   readonly log: Log

@@ -6,10 +6,7 @@ import { isWildcard } from '../http/listen.ts'
 
 const hostNamePattern = /^[\w-]+(\.[\w-]+)*$/
 
-/**
- * Returns the configured names together with this host's current names and addresses, sorted and without
- * duplicates.
- */
+/** Returns the configured names and this host's current names and addresses, sorted and deduplicated. */
 export function listNames(configured: readonly string[]): string[] {
   const names = [...configured, ...listInterfaceAddresses(), hostname(), 'localhost', '127.0.0.1', '::1']
   const normalized = names.map(normalize).filter((name) => name !== null)

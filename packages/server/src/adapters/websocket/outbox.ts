@@ -19,10 +19,7 @@ export interface PartSource {
   nextPart(): string | null
 }
 
-/**
- * Once this many characters of parts have been added since the last ping, the frame is sent, followed by a
- * ping.
- */
+/** Once this many characters of parts have been added since the last ping, the frame is sent, then a ping. */
 const lengthPerPing = 64 * 1024
 
 /** No more parts are sent while this many characters of them are unconfirmed. */

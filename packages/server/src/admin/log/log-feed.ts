@@ -16,10 +16,7 @@ import type { logUpdate } from './schemas.ts'
 
 const batchIntervalMs = 250
 
-/**
- * An update is filled from the newest entry backwards, and takes no more entries once it has this many
- * records.
- */
+/** An update is filled from the newest entry backwards, and is complete once it has this many records. */
 const recordsPerUpdate = 50
 
 type Update = z.input<typeof logUpdate>
@@ -53,10 +50,7 @@ export class LogFeed {
     this.#getHistory = getHistory
   }
 
-  /**
-   * Opens a watch on the entries applied from now on. Its first update is sent immediately, even if it is
-   * empty.
-   */
+  /** Opens a watch on entries applied from now on. Its first update is sent immediately, even if empty. */
   follow(call: Pick<WatchCall, 'wake' | 'defer'>): Feed<Update> {
     const cursor: Cursor = { isFirst: true, entryCount: this.#entryCount, restartCount: this.#restartCount }
 

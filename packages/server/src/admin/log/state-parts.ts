@@ -19,10 +19,7 @@ const previewLengthMax = 200
 type Child = readonly [name: string, value: unknown]
 type ChildPreview = NonNullable<StatePart['entries']>[number]
 
-/**
- * Returns the part at `path`, or `missingPart`. A part that has not changed is the same object in later
- * states.
- */
+/** Returns the part at `path`, or `missingPart`. An unchanged part is the same object in later states. */
 export function findPart(state: unknown, path: readonly string[]): unknown {
   let part = state
 

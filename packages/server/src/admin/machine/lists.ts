@@ -63,8 +63,7 @@ function formatRows(rows: ReadonlyMap<string, unknown>): TableRow[] {
 
 /**
  * Yields the rows whose index key matches `search`. Keys can have several types, so this tries each one that
- * `search` could stand for: first numbers and booleans, which must be equal, and then strings, which match by
- * prefix.
+ * `search` could stand for: first numbers and booleans, which must be equal, then strings, by prefix.
  */
 function* findByIndex(table: AnyTable, index: string, search: string): Iterable<readonly [string, unknown]> {
   if (search === '') {

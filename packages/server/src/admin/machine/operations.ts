@@ -124,10 +124,7 @@ function requireService(replica: Replica, machine: Machine, service: string | un
   throw new RequestError(404, 'not-found', `There is no service '${service}'. See the query 'machine'`)
 }
 
-/**
- * Returns the replica object for the version that the group is running, which lags behind the build during an
- * upgrade.
- */
+/** Returns the replica object for the version that the group runs, which lags the build during an upgrade. */
 export function findRunningReplica(replica: Replica, { version, previous }: Machine): Replica {
   if (previous === undefined) return replica
 

@@ -7,9 +7,7 @@ const truncatedJson = z
   .unknown()
   .describe('JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened')
 
-/**
- * Returns the schema of a search result, which is incomplete if the search reached a bound (see lists.ts).
- */
+/** Returns a search result's schema, which is incomplete if the search reached a bound (see lists.ts). */
 function searchResult<Item extends z.ZodType>(item: Item) {
   return z.object({
     items: z.array(item).readonly(),

@@ -59,9 +59,7 @@ async function returnAfterRecovery(hosts: Hosts, nodeid: number): Promise<void> 
   await hosts.reset(nodeid)
 }
 
-/**
- * Follows a node's advice until it works, without starting other nodes. Returns whether `recover` was needed.
- */
+/** Follows a node's advice until it works, starting no other nodes. Returns whether `recover` was needed. */
 async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<string>): Promise<boolean> {
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)

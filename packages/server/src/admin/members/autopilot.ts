@@ -29,9 +29,7 @@ const tickIntervalMs = 1_000
 /** A change that has not started within this time is abandoned and planned again. */
 const deadlineMs = 10_000
 
-/**
- * These errors mean that the group has changed or is about to, which the next plan will take into account.
- */
+/** These errors mean that the group has changed or is about to, which the next plan takes into account. */
 const outdatedPlanCodes: readonly string[] = ['Aborted', 'DeadlineExceeded', 'NoQuorum', 'Rejected']
 
 export class Autopilot {
@@ -106,9 +104,7 @@ export class Autopilot {
     }
   }
 
-  /**
-   * Summarizes the group for the planner. Returns `null` unless all present voters report the same node list.
-   */
+  /** Summarizes the group for the planner; `null` unless all present voters report the same node list. */
   #assess(reports: readonly NodeReport[], { replaceAfterMs }: VoterSettings): Situation | null {
     const { voters, members, upToDate, self } = this.#options.replica.status
 

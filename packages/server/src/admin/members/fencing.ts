@@ -21,10 +21,7 @@ const commandDeadlineMs = 60_000
 
 const pollIntervalMs = 20
 
-/**
- * Obstacles are ignored for this long, because Corosync reports a new ring's quorum slightly later than its
- * members.
- */
+/** Obstacles are ignored this long, because Corosync reports a new ring's quorum just after its members. */
 const settleMs = 1_000
 
 interface FencingReport {
@@ -54,8 +51,7 @@ export const reportFencedCommand = define.command({
 })
 
 /**
- * Reports a fenced node, and waits until the group either continues or turns out to be blocked by something
- * else.
+ * Reports a fenced node, and waits until the group continues or turns out to be blocked by something else.
  *
  * @throws {RequestError} if the report is invalid (see `checkReport`), `outdated` if the node may have
  * restarted since, or `no-witness` if no fencing report can unblock the group
@@ -69,8 +65,7 @@ export async function reportFenced(
   const wasWorking = initialStatus.primary
   checkReport(report, initialStatus)
 
-  // The replica does not throw when it rejects a report, but emits a warning by the next turn of the event
-  // loop.
+  // The replica does not throw on a rejected report, but emits a warning by the next event loop turn.
   let isRejected = false
   const stopListening = replica.on('warning', ({ notice }) => {
     if (notice === 'fencing-rejected') isRejected = true

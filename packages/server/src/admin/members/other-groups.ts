@@ -32,9 +32,7 @@ export class OtherGroups {
   readonly #replica: Replica
   readonly #ownGroup: string
 
-  /**
-   * Each member's latest announcement, or `null` until its first. The map is empty while Corosync is down.
-   */
+  /** Each member's latest announcement, or `null` until its first. Empty while Corosync is down. */
   #announcements = new Map<string, OtherGroup | null>()
 
   /** Set from a successful join until `close`. */
@@ -64,10 +62,7 @@ export class OtherGroups {
     this.#unsubscribe = this.#replica.on('voters', () => this.#announce())
   }
 
-  /**
-   * Returns one item for each reachable node of another group, or `null` until every member has announced
-   * itself.
-   */
+  /** Lists one item per reachable node of another group, or `null` until each member has announced itself. */
   list(): readonly OtherGroup[] | null {
     const received = [...this.#announcements.values()].filter((announcement) => announcement !== null)
     if (received.length === 0 || received.length < this.#announcements.size) return null

@@ -8,8 +8,7 @@ const defaults = voterSettings.parse({})
 
 /**
  * The kinds of nodes. All but `standby` are voters: `away` is absent, `gone` has been absent long enough to
- * be replaced, and `unlisted` is missing from the node list. The order of the nodes does not matter for the
- * rules.
+ * be replaced, and `unlisted` is missing from the node list. The rules ignore the order of the nodes.
  */
 const kinds = ['working', 'away', 'gone', 'unlisted working', 'unlisted away', 'standby'] as const
 type Kind = (typeof kinds)[number]

@@ -117,10 +117,7 @@ function planPromotion(
   return { add: [standby], remove: [], reason: `node ${standby} is in the node list, and up to date` }
 }
 
-/**
- * Returns how many more voters could fail after a change. The result is negative if there would be no
- * majority.
- */
+/** Returns how many more voters could fail after a change. Negative if there would be no majority. */
 function toleranceAfter(
   { voters, working }: Situation,
   { add, remove }: Omit<VoterChange, 'reason'>,

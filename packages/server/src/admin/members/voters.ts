@@ -41,8 +41,7 @@ export const changeVotersCommand = define.command({
 })
 
 /**
- * Changes the voters on behalf of an operator. A removed node remains a standby until an operator adds it
- * back.
+ * Changes the voters for an operator. A removed node remains a standby until an operator adds it back.
  *
  * If nodes have to catch up first, this returns with `isDone: false` and changes nothing, because waiting for
  * them could take longer than a request is allowed to.

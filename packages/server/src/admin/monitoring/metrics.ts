@@ -79,8 +79,7 @@ function countPresentVoters({ status: { voters, members } }: Replica): number {
  * Registers counters for the replica's events. Call this as soon as the replica is open, because its first
  * transfer starts immediately.
  *
- * Counters with labels are initialized to 0 for every label value, or Prometheus would miss their first
- * increase.
+ * Counters with labels start at 0 for every label value, or Prometheus would miss their first increase.
  */
 export function countEvents(registry: Registry, replica: Replica): void {
   countRingChanges(registry, replica)
@@ -146,10 +145,7 @@ function addCounter(
   return new Counter({ name: `quorate_${name}_total`, help, labelNames, registers: [registry] })
 }
 
-/**
- * Registers a histogram of disk sync times. It stays empty unless there is a storage backend that reports its
- * syncs.
- */
+/** Registers a histogram of disk sync times. It stays empty unless a storage backend reports its syncs. */
 export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStorage, 'onSync'>> = {}): void {
   const syncs = new Histogram({
     name: 'quorate_disk_sync_duration_seconds',

@@ -7,10 +7,7 @@ import { cliName, phrase } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
-/**
- * A disk is nearly full if less than this fraction is free. A new snapshot needs as much space as the old
- * one.
- */
+/** A disk is nearly full if less than this fraction is free. A new snapshot needs as much as the old one. */
 const freeFractionMin = 0.1
 
 /** A disk with 10 GiB free is never nearly full, however large it is. */
@@ -57,8 +54,7 @@ export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string |
     isRefreshing = false
   }
 
-  // A hung disk must not block the node, so each poll returns the previous result and refreshes it in the
-  // background.
+  // A hung disk must not block the node, so each poll returns the previous result and starts a refresh.
   const poll = (): readonly FoundProblem[] => {
     if (!isRefreshing) void refresh()
     return latestProblems

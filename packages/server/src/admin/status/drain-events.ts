@@ -17,10 +17,7 @@ export class DrainRecorder {
     this.#timeline = timeline
   }
 
-  /**
-   * Records how the drains have changed since the previous call. Does nothing while this node has no
-   * majority.
-   */
+  /** Records how the drains changed since the last call. Does nothing while this node has no majority. */
   recordChanges({ drains, primary }: ReplicaStatus): void {
     if (!primary) return
 

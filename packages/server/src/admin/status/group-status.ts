@@ -80,8 +80,7 @@ export class GroupStatus {
 
   /**
    * @param buildVersion `null` if it is unknown
-   * @param listNodes returns the nodes in corosync.conf, or an empty list if this node does not follow that
-   * file
+   * @param listNodes returns the nodes in corosync.conf, or an empty list if this node does not follow it
    * @param stats `undefined` if the node does not run on Corosync
    */
   constructor(
@@ -231,8 +230,7 @@ export class GroupStatus {
     this.#measure()
     this.#drains.recordChanges(this.#replica.status)
 
-    // A group without a node list need not store URLs: it runs in one process, where no report is ever
-    // missed.
+    // A group without a node list need not store URLs: it runs in one process, where no report is missed.
     if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, reportIntervalMs)
 
     this.problems.check(this.#replica.status)

@@ -15,9 +15,7 @@ export function adaptToPlayground(problems: readonly Problem[]): Problem[] {
     .map((problem) => ({ ...problem, hint: hintsByCode.get(problem.code) ?? problem.hint }))
 }
 
-/**
- * The slow-motion mode delays every write. A disk that hangs altogether is critical, and is still reported.
- */
+/** Slow motion delays every write. A disk that hangs altogether is critical, and is still reported. */
 function isCausedBySlowMotion({ code, isCritical }: Problem): boolean {
   return code === 'slow-disk' && !isCritical
 }

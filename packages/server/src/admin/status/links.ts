@@ -15,10 +15,7 @@ export interface Link {
 /** Matches the keys that `toLinkKey` returns. */
 const linkKeyPattern = /^stats\.knet\.node(\d+)\.link(\d+)\.connected$/
 
-/**
- * Returns the statistics key whose value is 1 while a link is connected. It only exists with the knet
- * transport.
- */
+/** Returns the statistics key whose value is 1 while a link is connected. Only the knet transport has it. */
 export function toLinkKey(peer: number, link: number | string): string {
   return `stats.knet.node${peer}.link${link}.connected`
 }
@@ -44,9 +41,7 @@ export function nameLinks(links: readonly Link[]): string {
   return links.map(({ link, peer }) => `link ${link} to node ${peer}`).join(', ')
 }
 
-/**
- * Advice for a link that is down even though Corosync is running at both ends. It follows the word "check".
- */
+/** Advice for a link that is down even though Corosync runs at both ends. It follows the word "check". */
 export const linkHint = 'the network, and that firewalls allow UDP port 5405 plus the number of the link'
 
 /**

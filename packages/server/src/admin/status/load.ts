@@ -16,10 +16,7 @@ export class Load {
   /** The retained samples, oldest first. */
   readonly samples: Sample[] = []
 
-  /**
-   * Latencies in the current sample. They are in microseconds, because a histogram only accepts positive
-   * integers.
-   */
+  /** Latencies in the current sample, in microseconds because a histogram only accepts positive integers. */
   readonly #latencies = createHistogram()
 
   #sampleStartMs = performance.now()
@@ -30,10 +27,7 @@ export class Load {
     this.#commandsAtSampleStart = appliedCommands
   }
 
-  /**
-   * The latest latency measurement; `null` if no command from this node has completed in the last ten
-   * seconds.
-   */
+  /** The last measured latency; `null` if no command from this node has completed in the last ten seconds. */
   get latencyMs(): { p50: number; p99: number } | null {
     const newestFirst = this.samples.slice(-recentSampleCount).reverse()
 

@@ -12,9 +12,7 @@ export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): 
   return { until: drain.until, effects: [...drain.effects], isLeading: drain.isLeading }
 }
 
-/**
- * Returns the machine version that the group is running, and whether an operator has put upgrades on hold.
- */
+/** Returns the machine version that the group runs, and whether an operator has put upgrades on hold. */
 export function describeUpgrade({ status }: Pick<Replica, 'status'>): UpgradeState {
   return { machineVersion: status.versions.machine, isHeld: status.isUpgradeHeld }
 }

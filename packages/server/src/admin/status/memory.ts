@@ -14,9 +14,7 @@ import type { ServiceNode } from '../../service/service-node.ts'
  */
 const stateWarningFraction = 0.7
 
-/**
- * The corresponding fraction for a pool of idempotency keys. A single client can only fill half of a pool.
- */
+/** The corresponding fraction for a pool of idempotency keys. A single client can fill only half a pool. */
 const poolWarningFraction = 0.9
 
 const largerHeapHint =

@@ -15,9 +15,7 @@ const slowWriteMs = 500
 const slowTimerDelayMs = 200
 const timerSampleCount = 9
 
-/**
- * Number of samples for which a direct connection may be missing. Switching to another link takes less time.
- */
+/** Number of samples for which a direct connection may be missing. Switching links takes less time. */
 const unconnectedSamplesMax = 15
 
 const slowDiskHint = 'Check the disk, and what else uses it'
@@ -83,9 +81,7 @@ function* findClockProblems({ hasDisputedClock, hasWrongClock }: ReplicaStatus):
   }
 }
 
-/**
- * Detects that this node is working but slow, which the group would not notice until it depends on the node.
- */
+/** Detects that this node works but is slow, which the group would not notice until it depends on it. */
 export class SlownessMonitor {
   /** A sliding window of timer delays, oldest first. */
   #delaysMs: readonly number[] = Array(timerSampleCount).fill(0)

@@ -73,8 +73,7 @@ export class Problems {
   /** Calls the sources and caches their results. */
   check({ primary, self }: ReplicaStatus): void {
     for (const source of this.#sources) {
-      // A replica without a majority has no newer state, so it keeps the group-wide problems that it last
-      // found.
+      // A replica without a majority has no newer state, so it keeps the last group-wide problems it found.
       if (source.scope === 'group' && !primary) continue
 
       const node = source.scope === 'node' ? self.nodeid : null
@@ -118,10 +117,7 @@ export class Problems {
   }
 }
 
-/**
- * Selects problems from the status. Non-critical group-wide problems are taken directly from their sources
- * instead.
- */
+/** Selects problems from the status. Non-critical group-wide problems come directly from their sources. */
 function needsEvent({ node, isCritical, code }: Problem): boolean {
   return (node !== null || isCritical) && !codesWithOwnEvents.has(code)
 }

@@ -1,6 +1,5 @@
 // Exchanges status reports between the nodes of a group. Each node broadcasts a report about itself once a
-// second, and keeps the latest report from every other node. Nodes also use the channel to share timeline
-// events.
+// second, and keeps the latest report from every other node. The channel also carries timeline events.
 //
 // The channel is a separate Corosync process group, so reports arrive even without a majority and never delay
 // a command.
@@ -17,9 +16,7 @@ export const reportIntervalMs = 1_000
 /** A node counts as silent once its latest report is older than this. */
 const silentAfterMs = 3_000
 
-/**
- * Larger messages are ignored, because this node would pass their content on to every client once a second.
- */
+/** Larger messages are ignored, because this node would pass them on to every client once a second. */
 const messageBytesMax = 16 * 1024
 
 /**
@@ -211,9 +208,7 @@ export class Reports {
   }
 }
 
-/**
- * Encodes a report, dropping problems from the end, where the least severe are, until it fits in a message.
- */
+/** Encodes a report, dropping problems from the end, where the least severe are, until it fits a message. */
 function encodeReport(report: Report): Buffer {
   const bytes = Buffer.from(JSON.stringify(report))
   if (bytes.length <= messageBytesMax || report.problems.length === 0) return bytes

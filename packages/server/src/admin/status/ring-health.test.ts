@@ -1,5 +1,4 @@
-// Tests ring health against simulated daemon statistics. test/deploy/hosts/links.all.test.ts uses real
-// daemons.
+// Tests ring health against simulated daemon statistics. test/deploy/hosts/links.all.test.ts uses real ones.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CorosyncError } from '@quorate/cmap-config'

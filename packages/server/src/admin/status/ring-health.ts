@@ -24,9 +24,7 @@ const ringCountKey = 'stats.srp.operational_entered'
 /** The ring is unstable after a streak of this many new rings. Restarting Corosync only accounts for two. */
 const unstableStreakMin = 4
 
-/**
- * Number of checks, one per second, for which a link may be down. A new host's links come up one at a time.
- */
+/** Number of checks, one per second, that a link may be down. A new host's links come up one at a time. */
 const downChecksMax = 5
 
 /** The value for three hosts with Corosync's defaults, which is used until the replica knows the real one. */
@@ -94,9 +92,7 @@ export class RingHealth {
     this.#stats = stats
   }
 
-  /**
-   * Reads the statistics, unless an earlier read is still waiting for the daemon. Call this once a second.
-   */
+  /** Reads the statistics, unless an earlier read still waits for the daemon. Call this once a second. */
   async check(input: RingCheck): Promise<void> {
     if (this.#stats === undefined) return
 

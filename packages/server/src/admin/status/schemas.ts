@@ -201,7 +201,5 @@ export const groupEvent = z
     description: 'An event in the group, as one node observed it',
   })
 
-/**
- * An event that only one node can observe and therefore broadcasts. Each receiver adds its own id and time.
- */
+/** An event that only one node observes and therefore broadcasts. Each receiver adds its own id and time. */
 export const sharedEvent = groupEvent.omit({ id: true, timeMs: true })

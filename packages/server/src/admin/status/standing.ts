@@ -5,8 +5,7 @@
 // are left out. A node is silent if its reports have stopped arriving, and the ring is stalled if Corosync
 // delivers no reports at all.
 //
-// See node-problems.ts for the problems that a node finds in itself, and problems.ts for those that services
-// report.
+// See node-problems.ts for the problems that a node finds in itself, and problems.ts for those of services.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
@@ -18,9 +17,7 @@ import { mentionQdevice } from './qdevice.ts'
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMsMax = 5_000
 
-/**
- * Every node sends a report once a second, so the ring is stalled if Corosync delivers none for this long.
- */
+/** Every node reports once a second, so the ring is stalled if Corosync delivers none for this long. */
 export const stalledAfterMs = 2_000
 
 /** This node's own measurements, which complement the reports. */
@@ -77,9 +74,7 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
   }
 }
 
-/**
- * Yields the problems that the nodes report themselves, and those that emerge from comparing their reports.
- */
+/** Yields the problems that the nodes report themselves, and those found by comparing their reports. */
 function* findProblemsInReports(group: Group, { appliedBefore }: Observations): Iterable<Problem> {
   const reporting = group.nodes.filter(({ state }) => state !== 'silent')
   const ready = reporting.filter(({ state }) => state === 'ready')

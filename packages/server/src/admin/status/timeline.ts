@@ -52,9 +52,7 @@ export class Timeline {
       .sort((a, b) => a.id - b.id)
   }
 
-  /**
-   * Opens a watch that immediately sends the retained events, even if there are none, and then any new ones.
-   */
+  /** Opens a watch that immediately sends the retained events, even if there are none, and then new ones. */
   follow(call: WatchCall): Feed<{ readonly isFirst: boolean; readonly events: GroupEvent[] }> {
     this.#subscribers.add(call.wake)
     call.defer(() => this.#subscribers.delete(call.wake))

@@ -2,8 +2,7 @@
 // otherwise only discover when a host fails.
 //
 // Under the `majority` policy, it takes three voters to survive a failure. The `votequorum` policy manages
-// with two, provided that Corosync has a tiebreaker: its `two_node` option, or an external arbiter called a
-// qdevice.
+// with two, if Corosync has a tiebreaker: its `two_node` option, or an external arbiter called a qdevice.
 
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'

@@ -10,10 +10,7 @@ import type { ServiceNode } from '../../service/service-node.ts'
 import type { Finding } from './operator-messages.ts'
 import { enableQdeviceCommand, setQdeviceDetector } from './qdevice.ts'
 
-/**
- * The socket that Pacemaker's alert agent reports to. It only exists on hosts with Pacemaker (see
- * debian/quorate-fenced.socket).
- */
+/** The socket for Pacemaker's alert agent, on hosts with Pacemaker (see debian/quorate-fenced.socket). */
 const fencingSocketPath = '/run/quorate-fenced'
 
 /** Adds the policy's checks to the node's status, and enables the advice in qdevice.ts where it applies. */

@@ -196,9 +196,7 @@ function isRecent({ warningAgeMs }: Circumstances): boolean {
   return warningAgeMs < failureVisibleMs
 }
 
-/**
- * Points to an error instead of quoting it, because it may contain secrets and every reader can see problems.
- */
+/** Points to an error instead of quoting it, because it may contain secrets and all readers see problems. */
 function seeErrorHint(): string {
   return `See the error in "${cliName()} events" or in the log of this node`
 }

@@ -32,9 +32,7 @@ const enabledTls = z
 
 const issuedCertificate = identityInfo.extend({ cert: z.string().describe('The certificate in PEM') })
 
-/**
- * Serves the CA's certificate as a plain file that needs no token, so that clients can fetch it with curl.
- */
+/** Serves the CA's certificate as a plain file that needs no token, so clients can fetch it with curl. */
 export function addCaRoute(app: Routes, node: ServiceNode): void {
   app.get(
     '/tls/ca',

@@ -32,10 +32,7 @@ const delegation = z
   })
   .meta({ title: 'Delegation', description: 'Where a delegation can be used' })
 
-/**
- * Even a delegation with minimal permissions must be able to renew itself, so `checkMayChange` controls
- * access.
- */
+/** Even a minimal delegation must be able to renew itself, so `checkMayChange` controls access. */
 const commandOptions = { role: 'reader', names: 'scoped', idempotent: true } as const
 
 /** @param prefixKinds the kinds of names that an identity can be restricted to by prefix */

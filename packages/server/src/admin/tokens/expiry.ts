@@ -32,9 +32,7 @@ export function watchCredentials(node: ServiceNode, endpoint: Endpoint): void {
   node.addProblems(() => findTlsProblems(endpoint), { scope: 'node' })
 }
 
-/**
- * Reports an identity that is about to lose access, because even its longest-lasting credential expires soon.
- */
+/** Reports an identity about to lose access, because even its longest-lasting credential expires soon. */
 export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[] {
   const [lastToExpire] = credentials.toSorted((a, b) => expiryOf(b) - expiryOf(a))
   if (lastToExpire?.expiresAtMs == null) return []

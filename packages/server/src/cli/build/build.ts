@@ -16,9 +16,7 @@ import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { checkFileNeeds, renamedGlobals } from './file-needs.ts'
 import { ownBuildGlobal } from './own-build.ts'
 
-/**
- * Prefers the Node.js from Quorate's Debian package, because Debian 12's is too old. `env` expands `${PATH}`.
- */
+/** Prefers the Node.js in Quorate's package, because Debian 12's is too old. `env` expands `${PATH}`. */
 const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
 
 /** Number of hex digits of the code's hash that identify a build. */
@@ -36,8 +34,7 @@ interface BuildServiceOptions extends Pick<BuildOptions, 'conditions'> {
  * Bundles a service, its dependencies, the web page and the native addons for x64 and arm64 into one ES
  * module, which loads nothing but Node.js built-ins.
  *
- * @throws {Error} if the code does not compile or depends on other files, or if npm cannot download the
- * addons
+ * @throws {Error} if the code does not compile or depends on other files, or npm cannot download the addons
  */
 export async function buildService(
   entry: string,

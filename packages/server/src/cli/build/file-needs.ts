@@ -3,8 +3,7 @@
 // many packages open their files only on first use.
 //
 // A need is the construct that gives such code away, for example `__dirname`. It is attributed to an owner
-// that the developer can act on: one of the application's modules, or a package that the application imports
-// directly.
+// that the developer can act on: one of the application's modules, or a package that it imports directly.
 
 import type { Metafile } from 'esbuild'
 

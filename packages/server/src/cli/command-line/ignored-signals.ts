@@ -1,8 +1,7 @@
 // Detects which signals the parent process wants this process to ignore, as nohup(1) does with SIGHUP.
 //
-// A process normally inherits ignored signals, but Node.js resets them before it runs any JavaScript. The
-// Debian package's wrapper script, /usr/bin/quorate, can still see them and passes them on in an environment
-// variable.
+// A process normally inherits ignored signals, but Node.js resets them before running JavaScript. The Debian
+// package's wrapper script, /usr/bin/quorate, still sees them and passes them in an environment variable.
 
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'

@@ -16,9 +16,7 @@ export { plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
-/**
- * A failure with its own exit code. `runCli` prints the message, if any, and returns the code.
- */
+/** A failure with its own exit code. `runCli` prints the message, if any, and returns the code. */
 export class CliError extends Error {
   readonly exitCode: number
 
@@ -139,8 +137,7 @@ function reportError(error: unknown, command: AnyCommand, printError: CliOutput[
 
 /**
  * Rejects empty options and empty required arguments, which would otherwise mean "the current directory" or
- * "everything". A variadic argument is checked only if it follows another argument, and then only its first
- * word.
+ * "everything". A variadic argument is checked only after another argument, and then only its first word.
  */
 function rejectEmptyValues(command: AnyCommand): void {
   for (const [index, argument] of command.registeredArguments.entries()) {

@@ -190,8 +190,7 @@ function tryReread<Value>(paths: readonly (string | undefined)[], read: () => Va
     )
     return areRegularFiles ? read() : undefined
   } catch {
-    // A file may be missing or incomplete while it is being replaced. The client then reports its original
-    // failure.
+    // A file may be missing or incomplete while being replaced. The client then reports its original failure.
     return undefined
   }
 }

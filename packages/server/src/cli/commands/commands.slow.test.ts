@@ -1,5 +1,4 @@
-// Tests the operator commands in the CLI of a user's service. The `quorate` tests cover each command in
-// detail.
+// Tests the operator commands in a user service's CLI. The `quorate` tests cover each command in detail.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

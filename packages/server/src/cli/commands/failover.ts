@@ -208,9 +208,7 @@ export class Failover implements AsyncDisposable {
     this.#hasWarned = true
   }
 
-  /**
-   * Tries each node once. Returns the first success or a rejection by the local node, and otherwise `null`.
-   */
+  /** Tries each node once. Returns the first success or a rejection by the local node, or else `null`. */
   async #send({ request }: SingleCall<unknown>, signal: AbortSignal): Promise<NodeResponse | null> {
     // Peers can renew a delegation, but it can be created only through the socket.
     const nodes = this.#delegation === null ? [this.#localNode] : [this.#localNode, ...this.#peers]

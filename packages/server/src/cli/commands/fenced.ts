@@ -105,9 +105,7 @@ async function reportToGroup(client: GroupClient, report: FencingReport, shell: 
   shell.problem(message)
 }
 
-/**
- * Submits a report. Fencing can be faster than Corosync, so this retries while the node is still in the view.
- */
+/** Submits a report. Fencing can outrun Corosync, so this retries while the node is still in the view. */
 async function submitWhenExcluded(
   { admin }: GroupClient,
   input: { node: number; atMs: number },
@@ -182,10 +180,7 @@ async function deliverReport(url: string, report: FencingReport, shell: Shell): 
   }
 }
 
-/**
- * Lists the installed services, plus the node at `QUORATE_OPERATOR`: an embedded node has no unit to
- * discover.
- */
+/** Lists the installed services, plus the node at `QUORATE_OPERATOR`: an embedded node has no unit. */
 function listRecipients({ name, group }: Shell): Recipient[] {
   const services = listServices()
   const socket = process.env['QUORATE_OPERATOR']

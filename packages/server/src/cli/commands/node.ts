@@ -1,6 +1,5 @@
-// The `node` command, which drains a node for maintenance and resumes it afterwards. A node is drained once
-// it has handed over its leadership and finished its effects, the work it performs for the group, such as job
-// runs.
+// The `node` command, which drains a node for maintenance and resumes it. A node is drained once it has
+// handed over its leadership and finished its effects, its work for the group, such as job runs.
 
 import { hostname } from 'node:os'
 import { type Drain, type DrainResponse, ServiceError, type Status } from '@quorate/client'

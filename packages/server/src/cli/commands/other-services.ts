@@ -48,9 +48,7 @@ export async function askOtherServices(url: string): Promise<AskedService[]> {
   return Promise.all(otherServices.map(askService))
 }
 
-/**
- * Warns about the services that still have no quorum after the group at `url` has recovered from a lost node.
- */
+/** Warns about services that still have no quorum after the group at `url` has recovered from a lost node. */
 export async function warnAboutBlockedServices(url: string, shell: Shell): Promise<void> {
   for (const { name, status } of await askOtherServices(url)) {
     if (status?.quorum !== true) {

@@ -5,8 +5,7 @@ import { errorOf, type Node, type NodeRequest, NoResponse } from '@quorate/clien
 /**
  * Sends a request to all nodes concurrently.
  *
- * @returns `null` as soon as any node responds with `expectedStatus`, or else a message that lists every
- * failure
+ * @returns `null` as soon as any node responds with `expectedStatus`, or else a message listing every failure
  */
 export function probeAny(
   nodes: readonly Node[],

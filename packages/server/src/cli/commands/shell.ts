@@ -220,9 +220,7 @@ export async function withClient<Client extends Closable>(
   }
 }
 
-/**
- * Converts a `ServiceError` into a `CliError` with an exit code and a hint. Returns other errors unchanged.
- */
+/** Converts a `ServiceError` into a `CliError` with an exit code and a hint. Other errors pass through. */
 export function toCliError(error: unknown, service: ServiceInfo): unknown {
   if (!(error instanceof ServiceError)) return error
   return new CliError(chooseExitCode(error), explain(error, service))

@@ -29,9 +29,7 @@ type PrepareCall<Types extends Pick<ServiceTypes, CallKind>> = <
   input: InputOf<Types[Kind][Name]>,
 ) => SingleCall<ResultOf<Types[Kind][Name]>>
 
-/**
- * Returns a function that prepares calls to the service at `namespace`. Inputs must be plain JSON objects.
- */
+/** Returns a function to prepare calls to the service at `namespace`. Inputs must be plain JSON objects. */
 export function createCallPreparer<Types extends Pick<ServiceTypes, CallKind>>(
   namespace: string,
 ): PrepareCall<Types> {

@@ -42,9 +42,7 @@ export function addStatusAction(
   shell.addConnectionOptions(command)
 }
 
-/**
- * Returns the status from the first node that responds, unless it lacks a majority and another node has one.
- */
+/** Returns the status of the first node to respond, unless it lacks a majority and another node has one. */
 async function fetchStatus(nodes: Nodes, { problem }: Shell): Promise<Status> {
   const firstStatus = await connectAdmin(nodes).query.status()
   if (firstStatus.quorum) return firstStatus
@@ -72,9 +70,7 @@ function formatReport({ standing, group, node, problems }: Status, details: stri
   return sections.join('\n\n')
 }
 
-/**
- * Formats the table of nodes. During a rollout, it also shows their versions and the state of the upgrade.
- */
+/** Formats the table of nodes. During a rollout, it also shows their versions and the upgrade's state. */
 function formatLoad(status: Status, shell: Shell): string {
   const showsVersions = isRollingOut(status)
 

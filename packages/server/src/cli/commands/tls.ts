@@ -1,5 +1,4 @@
-// The `tls` command, which manages the group's built-in certificate authority (CA) and issues client
-// certificates.
+// The `tls` command, which manages the group's built-in CA and issues client certificates.
 
 import { createHash, generateKeyPairSync } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -115,9 +114,7 @@ function describeEnabled({ ca, url, hasOwnCertificate }: EnabledTls, cliName: st
   echo '${checksum}  ca.pem' | sha256sum --check`
 }
 
-/**
- * Generates a key pair, has the group certify the public key, and saves the private key and the certificate.
- */
+/** Generates a key pair, has the group certify the public key, and saves the private key and certificate. */
 async function issueCertificate(
   nodes: Nodes,
   identity: string,

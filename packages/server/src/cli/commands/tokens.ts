@@ -173,9 +173,7 @@ async function previewRevocation(nodes: Nodes, name: string, id: string | undefi
   return { ...identity, credentials }
 }
 
-/**
- * If the response to a revocation is lost, the retry finds nothing left to revoke. That counts as success.
- */
+/** If the response to a revocation is lost, the retry finds nothing to revoke. That counts as success. */
 function ignoreAlreadyRevoked(error: unknown): void {
   const isGoneAfterRetry =
     error instanceof ServiceError && error.code === 'not-found' && error.outcome === 'unknown'
@@ -186,8 +184,7 @@ async function printPageLink(nodes: Nodes, shell: Shell): Promise<void> {
   const token = generateToken()
   const { url, isLocal } = await connectAdmin(nodes).submit.createPageToken({ sha256: hashToken(token) })
 
-  // Prefer the HTTP URL that worked for this CLI. It also works for a browser on this host, even through a
-  // proxy.
+  // Prefer the HTTP URL that worked for this CLI. It also suits a browser on this host, even through a proxy.
   const pageUrl = nodes.current.url.startsWith('unix:') ? String(url) : nodes.current.url
   await shell.out(`${pageUrl.replace(/\/$/, '')}/#token=${token}`)
 

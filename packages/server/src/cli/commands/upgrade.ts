@@ -50,8 +50,7 @@ export function addUpgradeCommands(cli: Command, shell: Shell): void {
 }
 
 /**
- * Waits for the switch, provided that all nodes have a newer build and there is no hold. Returns the latest
- * status.
+ * Waits for the switch, if all nodes have a newer build and there is no hold. Returns the latest status.
  *
  * @param completedStep a sentence that says what the command has achieved even if the switch fails
  * @throws {CliError} if the switch fails, or somebody holds it in the meantime

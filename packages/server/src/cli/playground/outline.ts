@@ -10,9 +10,7 @@ export interface Outline {
   /** The type of the initial state and of each of its top-level fields, such as `a number`. */
   readonly types: Readonly<Record<string, string>>
 
-  /**
-   * A digest of each function's source and each setting's default. Helpers that they call are not covered.
-   */
+  /** A digest of each function's source and each setting's default. It omits the helpers that they call. */
   readonly code: Readonly<Record<string, string>>
 }
 

@@ -103,9 +103,7 @@ export class Playground {
     return result
   }
 
-  /**
-   * Reconnects and restarts all nodes, and waits until they agree on a state. Returns that state's log index.
-   */
+  /** Reconnects and restarts all nodes, and waits until they agree on a state. Returns its log index. */
   async recover(): Promise<number> {
     for (const node of nodeids) await this.act('reconnect', node)
     for (const node of nodeids) await this.act('restart', node)
@@ -205,9 +203,7 @@ export class Playground {
     return this.stage.partition(components)
   }
 
-  /**
-   * Requires both other nodes to be healthy, because only a recovery can revive a group that has lost two disks.
-   */
+  /** Both other nodes must be healthy, because only a recovery can revive a group that lost two disks. */
   async #checkWipeIsSafe(target: number): Promise<void> {
     const { nodes } = await this.#refreshState()
     const unhealthy = nodes.find((peer) => peer.node !== target && !isHealthy(peer))

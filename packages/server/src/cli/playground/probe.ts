@@ -147,9 +147,7 @@ function isHousekeeping(name: string): boolean {
   return routineCommands.includes(name)
 }
 
-/**
- * Describes a log entry for the page. A batch is represented by its first command that is not housekeeping.
- */
+/** Describes a log entry for the page. A batch is shown as its first command that is not housekeeping. */
 export function describeEntry({ type, nodeids, commands, ...position }: InspectedEntry): PlaygroundEntry {
   const subject =
     type === 'view'

@@ -216,9 +216,7 @@ function listChanges(oldOutlines: OutlinesByVersion, newOutlines: OutlinesByVers
   return changes
 }
 
-/**
- * Explains why the machine cannot use the saved data, or returns `null` if the error means something else.
- */
+/** Explains why the machine cannot use the saved data, or returns `null` for any other error. */
 function describeIncompatibility(error: unknown): string | null {
   if (!(error instanceof QuorateError)) return null
 
@@ -246,8 +244,7 @@ async function writeSnapshot(
   const { owner, record } = newGroup(source, { nodeid, voters: nodeids })
   const end = endOf(source)
 
-  // Keep the group id. With a new one, services would mistake this for a restore, and jobs would wait for an
-  // operator.
+  // Keep the group id. A new one would look like a restore to services, and jobs would wait for an operator.
   const { group } = source.record
 
   await write({ chunk: { offset: 0, bytes } })

@@ -1,6 +1,5 @@
 // A stage runs a playground's three nodes and carries out the faults that the playground asks for. This file
-// defines the interface and the stage for `--dev`, which runs the nodes in this process on a simulated
-// network.
+// defines the interface and the stage for `--dev`, which runs the nodes in-process on a simulated network.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryMap } from '@quorate/cmap-config'
@@ -101,9 +100,7 @@ export async function openMemoryStage<M extends Machine>(
   return createStage(group, hosts, disks)
 }
 
-/**
- * Creates a map that contains `options.limits`, because a node with a map reads its limits only from there.
- */
+/** Creates a map with `options.limits`, because a node with a map reads its limits only from there. */
 function createConfigMap<M extends Machine>(options: DevOptions<M>): MemoryMap {
   const { prefix = `quorate.${options.group ?? 'dev'}.` } = options
   const entries = Object.entries(options.limits ?? {}).map(([name, value]) => [

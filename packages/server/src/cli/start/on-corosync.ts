@@ -141,9 +141,7 @@ function rethrowWithDevHint(error: Error): never {
   throw error
 }
 
-/**
- * Creates the operator socket's directory. Failure is fatal, because nobody could create a token without it.
- */
+/** Creates the operator socket's directory. Failure is fatal, because nobody could then create a token. */
 function createSocketDirectory(path: string): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })

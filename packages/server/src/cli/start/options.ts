@@ -46,9 +46,7 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
    */
   readonly log?: Logger | null | undefined
 
-  /**
-   * Returns example shell commands for `dev` to print, given the three nodes' URLs and an operator token.
-   */
+  /** Returns example commands for `dev` to print, given the three nodes' URLs and an operator token. */
   readonly examples?: ((urls: readonly string[], token: string) => readonly string[]) | undefined
 
   /**

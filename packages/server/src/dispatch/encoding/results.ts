@@ -42,9 +42,7 @@ export function encodeResult(call: CheckedCall, value: unknown): string | Buffer
   return json
 }
 
-/**
- * Returns a function that formats a watch's values as events. It throws the same errors as `encodeResult`.
- */
+/** Returns a function that formats a watch's values as events. It throws the errors of `encodeResult`. */
 export function createFormat(call: CheckedCall): Format {
   const { codec } = call.request
   const cache = eventCaches.get(call.operation) ?? new TurnCache<string>()

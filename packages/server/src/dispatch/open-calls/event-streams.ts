@@ -93,10 +93,7 @@ export function interrupt(result: unknown, forceClose: () => void): void {
 /** While the client has this many unread bytes, the node writes no more events. */
 const unreadBytesMax = 16 * 1024
 
-/**
- * The cost that `StreamPacer` assumes for each write and for its length, and the longest pause that it
- * imposes.
- */
+/** The cost that `StreamPacer` assumes for each write and for its length, and its longest pause. */
 const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
 
 /**
@@ -229,8 +226,7 @@ class EventStream extends Readable {
     } else if (events !== '') {
       this.#write(events)
     } else if (!this.#hasWritten) {
-      // The response headers go out with the first write, and clients expect them even if there are no events
-      // yet.
+      // The response headers go out with the first write, and clients expect them even before any event.
       this.#write(heartbeat)
     }
   }

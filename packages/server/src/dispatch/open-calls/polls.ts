@@ -24,8 +24,7 @@ export interface PollOptions {
  *
  * @param run produces the response, and must stop waiting when the signal fires
  * @throws {RequestError} `too-many-polls`
- * @throws {QuorateError} if this node lost its majority in the meantime. A command's outcome is then
- * `unknown`
+ * @throws {QuorateError} if this node lost its majority meanwhile. A command's outcome is then `unknown`
  */
 export async function holdPoll<T>(
   { openCalls, limits, majority }: PollOptions,
@@ -63,8 +62,7 @@ export async function holdPoll<T>(
     unregister()
 
     // This deliberately overrides whatever `run` returned or threw. Without a majority, the local state may
-    // be outdated, and `run` could report that a session or lock does not exist although the group still has
-    // it.
+    // be outdated, and `run` could report that a session or lock does not exist although the group has it.
     if (signal.aborted) throwIfMajorityLost(majority, signal.reason, kind)
   }
 }

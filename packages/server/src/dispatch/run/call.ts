@@ -168,8 +168,7 @@ export class ReadCall implements QueryCall {
 
   /**
    * A call that has submitted its command keeps running if the client disconnects, because the operation may
-   * have to complete the change (C1.6). It then runs under the client's bare name, which never counts as
-   * closed.
+   * have to complete the change (C1.6). It then runs under the client's bare name, which never closes.
    */
   get #requester(): Requester {
     return this.hasSubmitted ? clientName(this.#peer.client) : this.#peer.client
@@ -275,8 +274,7 @@ export class CommandCall extends ReadCall implements Call {
     const submitted = this.#submitWithRetries(name, input)
     const outcome = this.scheduler.after(this.#sender.client, 'encode', submitted, (result) => result)
 
-    // If the operation forgets to `await`, a client must not be able to crash the process with an unhandled
-    // rejection.
+    // If the operation forgets to `await`, an unhandled rejection must not let a client crash the process.
     outcome.catch(() => {})
 
     this.#unawaitedOutcome = outcome

@@ -142,10 +142,7 @@ export class MachineEvents extends HistoryFeed {
   /** True if one of that entry's events was sent to the client. */
   #hasSentFromEntry = false
 
-  /**
-   * @throws {RequestError} `too-old`, `superseded`, `bad-request` if this node cannot resume from the
-   * position
-   */
+  /** @throws {RequestError} `too-old`, `superseded`, `bad-request` if this node cannot resume from there */
   constructor(isVisible: (event: unknown) => boolean, options: FeedOptions) {
     super(options)
     this.#isVisible = isVisible

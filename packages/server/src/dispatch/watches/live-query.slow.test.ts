@@ -1,5 +1,4 @@
-// Tests watches of rows and values that depend on their input and caller, and the memory that waiting calls
-// retain.
+// Tests watches of rows and values that depend on their input and caller, and the memory of waiting calls.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { type Change, connect } from '@quorate/client'

@@ -89,8 +89,7 @@ export class LiveQuery extends HistoryFeed {
     if (!this.#isInHistory(position)) return false
     if (diff !== null) return diff.toIndex <= last
 
-    // Interrupt a listing when its state reaches the older half of the history, while a diff is still
-    // possible.
+    // Interrupt a listing when its state enters the older half of the history, while a diff still works.
     return position.index >= Math.floor((first + last) / 2)
   }
 

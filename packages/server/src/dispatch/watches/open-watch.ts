@@ -40,10 +40,7 @@ class StreamCall extends ReadCall implements WatchCall {
     this.#cleanups.push(cleanup)
   }
 
-  /**
-   * Runs the deferred functions. One that throws or rejects must not crash the node or keep the others from
-   * running.
-   */
+  /** Runs the deferred functions. One that throws or rejects must not crash the node or block the others. */
   close(onError: (error: unknown) => void): void {
     for (const cleanup of this.#cleanups.splice(0)) {
       try {
@@ -177,8 +174,7 @@ async function followLog(
   const { node, wake } = call
   const { name, request } = checked
 
-  // After this read, the replica has applied every entry that the client could have seen at another node
-  // (C5.1).
+  // After this read, the replica has applied every entry that the client could have seen elsewhere (C5.1).
   await call.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
 

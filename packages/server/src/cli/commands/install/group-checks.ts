@@ -21,9 +21,7 @@ export interface BuildVersions {
 
 type Verb = 'install' | 'uninstall'
 
-/**
- * How long to wait for other voters, since a node that was just upgraded takes a moment to report as ready.
- */
+/** How long to wait for other voters, since a newly upgraded node takes a moment to report as ready. */
 const readinessTimeoutMs = 5_000
 
 const pollIntervalMs = 250
@@ -79,8 +77,7 @@ function fetchStatusIfAvailable(client: GroupClient): Promise<Status | null> {
 /**
  * Checks that a build is fit to join the group.
  *
- * @throws {CliError} if the build is too old for the data, or is new to this host and keeps crashing on
- * another
+ * @throws {CliError} if the build is too old for the data, or new to this host and keeps crashing elsewhere
  */
 export function checkBuild({ machineVersion, version }: BuildVersions, status: Status, shell: Shell): void {
   if (machineVersion < status.upgrade.machineVersion) {

@@ -1,5 +1,4 @@
-// The host side of `install` and `uninstall`: checks the host, and manages the service's user, files and
-// units.
+// The host side of `install` and `uninstall`: checks it, and manages the service's user, files and units.
 //
 // All of these are named after the service or its group, so they can collide with something that already
 // exists. We call such a thing foreign, and fail rather than overwrite or remove it.

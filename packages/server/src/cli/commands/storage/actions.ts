@@ -173,9 +173,7 @@ export async function restoreStored(
   return { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
 }
 
-/**
- * Picks voters from the cluster, starting with the restored node. Returns `undefined` if it is not a member.
- */
+/** Picks voters from the cluster, the restored node first. Returns `undefined` if it is not a member. */
 function chooseVoters(
   restoredNodeid: number,
   clusterNodes: readonly ListedNode[],
@@ -210,9 +208,7 @@ async function withSource(
   }
 }
 
-/**
- * Runs a task while showing a byte count on the terminal. Without a terminal, only a long wait is announced.
- */
+/** Runs a task while showing a byte count on the terminal. Without one, only a long wait is announced. */
 async function withProgress<T>(
   io: Io,
   verb: 'read' | 'written',

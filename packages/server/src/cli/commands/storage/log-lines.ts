@@ -132,9 +132,7 @@ function toJsonFields(body: EntryBody, nodeids: NodeidsByIncarnation): object {
   return { ...header, nodeid: nodeids.get(body.origin) ?? null, commands }
 }
 
-/**
- * Decodes an entry's commands. Returns a fault instead of throwing, so that later entries are still printed.
- */
+/** Decodes an entry's commands. Returns a fault instead of throwing, so later entries are still printed. */
 function decodeCommands(body: BodyOf<'commands'>): CommandOrFault[] {
   try {
     return [...commandsOf(body)].map(redactSecrets)
