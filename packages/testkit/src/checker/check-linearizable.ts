@@ -26,9 +26,7 @@ export type Linearizability =
        */
       readonly verdict: 'violation' | 'too-large'
 
-      /**
-       * The key with the violation, or the first undecided key. `undefined` if the model has no keys.
-       */
+      /** The key with the violation, or the first undecided key. `undefined` if the model has no keys. */
       readonly key: string | number | undefined
 
       /** Describes the result in a few lines. For a violation, these include a timeline. */

@@ -1,5 +1,4 @@
-// Tests the text that explains a violation. history.test-support.ts describes the notation of `done` and
-// `lost`.
+// Tests the text that explains a violation. history.test-support.ts has the notation of `done` and `lost`.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -71,10 +71,7 @@ export function explainOrder<State, Input, Output>(
   return lines.join('\n')
 }
 
-/**
- * Explains that `first` was applied before `second`, although `second` had returned before `first` was
- * invoked.
- */
+/** Explains that `first` was applied before `second`, although `second` returned before `first` started. */
 export function explainTimes<State, Input, Output>(
   subject: string,
   first: RecordedOperation<Input, Output>,

@@ -82,8 +82,7 @@ export interface Model<State, Input, Output> {
 
   /**
    * Returns the part of the object that the operation touches. Parts must be independent, because each is
-   * checked separately, which is what makes long histories feasible. By default, the whole object is one
-   * part.
+   * checked separately, which makes long histories feasible. By default, the whole object is one part.
    */
   key?(input: Input): string | number
 

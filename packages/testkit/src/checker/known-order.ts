@@ -16,13 +16,11 @@ interface KeyProgress<State, Input, Output> {
 }
 
 /**
- * Applies operations to a model in the given order. Returns an explanation of the first violation, or
- * `undefined`.
+ * Applies operations to a model in the given order. Explains the first violation, or returns `undefined`.
  *
  * There are two kinds of violations:
  * - the model does not allow an operation;
- * - two operations on the same key are in the wrong order: B had returned before A was invoked, but A comes
- *   first.
+ * - two operations on one key are in the wrong order: B had returned before A was invoked, but A comes first.
  */
 export function violationInOrder<State, Input, Output>(
   order: readonly RecordedOperation<Input, Output>[],

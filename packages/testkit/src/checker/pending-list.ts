@@ -1,10 +1,7 @@
 // Holds the operations that the search has not yet placed in its order. As in Lowe's "Testing for
-// linearizability", this is a doubly linked list, so removing an item and undoing that both take constant
-// time.
+// linearizability", this is a doubly linked list, so removing and restoring an item both take constant time.
 
-/**
- * A link in a `PendingList`. A removed entry keeps pointing to its neighbours, so that it can be restored.
- */
+/** A link in a `PendingList`. A removed entry keeps pointing to its neighbours, so it can be restored. */
 export interface Entry<Item> {
   readonly item: Item
 
@@ -46,10 +43,7 @@ export class PendingList<Item> {
     this.removedCount -= 1
   }
 
-  /**
-   * Encodes the set of removed items as ranges of indexes, such as `0-41,43-43`. There are usually only a
-   * few.
-   */
+  /** Encodes the set of removed items as ranges of indexes, such as `0-41,43-43`. There are usually few. */
   encodeRemoved(): string {
     const ranges: string[] = []
     let encodedCount = 0

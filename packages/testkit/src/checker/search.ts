@@ -33,9 +33,7 @@ interface Budget {
 
 type Candidate<Input, Output> = Entry<RecordedOperation<Input, Output>>
 
-/**
- * One level of the search: the state after the operations ordered so far, and the operations that may follow.
- */
+/** One level of the search: the state after the operations ordered so far, and those that may follow. */
 interface Frame<State, Input, Output> {
   /** The operation that led here, or `null` at the root. */
   readonly entry: Candidate<Input, Output> | null
@@ -97,9 +95,7 @@ export class Search<State, Input, Output> {
     return 'ok'
   }
 
-  /**
-   * Returns the operations that may come next: those that were invoked before any pending operation returned.
-   */
+  /** Returns the operations that may come next: those invoked before any pending operation returned. */
   #findCandidates(): Candidate<Input, Output>[] {
     const candidates: Candidate<Input, Output>[] = []
     let earliestReturn = Number.POSITIVE_INFINITY
@@ -139,8 +135,7 @@ export class Search<State, Input, Output> {
     // An operation with an unknown outcome can be left out if it would change nothing here.
     if (!isCompleted(operation) && this.#isSameState(frame.state, state)) return
 
-    // A read-only operation that fits cannot get in the way of the other candidates, so we need not try them
-    // here.
+    // A read-only operation that fits cannot block the other candidates, so we need not try them here.
     if (this.#isReadOnly(operation)) frame.nextIndex = frame.candidates.length
 
     this.#listOf(entry).remove(entry)

@@ -25,9 +25,7 @@ const packagesByBinary = {
   unshare: 'util-linux',
 }
 
-/**
- * Kernel settings that distributions use to forbid user namespaces. Ubuntu 24.04 sets the first by default.
- */
+/** Kernel settings by which distributions forbid user namespaces. Ubuntu 24.04 sets the first by default. */
 const restrictions = [
   { name: 'kernel.apparmor_restrict_unprivileged_userns', forbids: '1', allows: '0' },
   { name: 'kernel.unprivileged_userns_clone', forbids: '0', allows: '1' },

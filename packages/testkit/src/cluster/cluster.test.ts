@@ -53,10 +53,7 @@ const tcpProtocol = 6
 const udpProtocol = 17
 const moreFragmentsFlag = 0x2000
 
-/**
- * Builds a packet as the relay receives it, by default for node 2. `transport` is the inner UDP or TCP
- * packet.
- */
+/** Builds a packet as the relay gets it, by default to node 2. `transport` is the inner UDP or TCP packet. */
 function buildPacket(
   protocol: number,
   transport: Buffer,

@@ -1,5 +1,4 @@
-// The Corosync daemon of one node. It runs in the foreground as a child process, so signals reach it
-// directly.
+// One node's Corosync daemon. It runs in the foreground as a child process, so signals reach it directly.
 
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readdirSync, rmSync } from 'node:fs'

@@ -43,9 +43,7 @@ const udp = { protocol: 17, checksumOffset: 6 } as const
 const portBytes = 2
 const checksumBytes = 2
 
-/**
- * Returns the id of the node that a packet is sent to, or `undefined` for multicast and unknown addresses.
- */
+/** Returns the id of a packet's destination node, or `undefined` for multicast and unknown addresses. */
 export function readTargetId(packet: Buffer): number | undefined {
   if (packet.length < ipStart) return undefined
   if (packet.readUIntBE(offsets.destinationMac, macPrefixBytes) !== macPrefix) return undefined

@@ -118,8 +118,7 @@ export class Impairer {
 
     await this.#network.namespaceOf(id).ip([
       `link add ${tunnelDevice} address ${hardwareAddressOf(id)} mtu 1500 type vxlan ${vxlanOptions}`,
-      // Without gso_max_segs 1, the relay would receive many TCP packets as one, and delay or drop them
-      // together.
+      // Without gso_max_segs 1, the relay would get many TCP packets as one, and delay or drop them together.
       `link set ${tunnelDevice} up gso_max_segs 1`,
       ...directChannelCommands(),
     ])

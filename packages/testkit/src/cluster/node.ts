@@ -95,10 +95,7 @@ export class ClusterNode {
     return this.#namespace.wrapCommand(['sh'], '/').join(' ')
   }
 
-  /**
-   * Translates a path on the node, such as `/etc/corosync/corosync.conf`, into one that the test process can
-   * open.
-   */
+  /** Converts a path on the node, such as `/etc/corosync/corosync.conf`, into one that the test can open. */
   path(file: string): string {
     return this.#namespace.path(file)
   }

@@ -21,9 +21,7 @@ const jobsLostOn = (...lostNodes: number[]): Bystander[] =>
 const busyHost = true
 const idleHost = false
 
-/**
- * Reports one kill of node 1 for each list of jobs, and returns the rule's findings over all these faults.
- */
+/** Reports one kill of node 1 for each list of jobs, and returns the rule's findings over all of them. */
 function checkRule(wasHostBusy: boolean, ...jobsPerFault: readonly Bystander[][]) {
   const journal = new Journal(() => {})
   const rule = new BystanderRule(journal)

@@ -12,10 +12,7 @@ export interface ProcessFault {
   readonly node: number
 }
 
-/**
- * Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with
- * storage.
- */
+/** Kills all nodes' daemons and replicas together, like a power failure. Only for replicas with storage. */
 export interface PowerFault {
   readonly kind: 'kill-all'
 }
@@ -33,10 +30,7 @@ export interface PairFault {
   readonly pair: readonly [number, number]
 }
 
-/**
- * Delays or drops packets that these nodes send. `…-direct` affects only the direct channel, and not the
- * ring.
- */
+/** Delays or drops packets from these nodes. `…-direct` affects only the direct channel, not the ring. */
 export interface LinkFault {
   readonly kind: 'slow' | 'lossy' | 'slow-direct' | 'cut-direct'
   readonly nodes: readonly number[]
@@ -93,10 +87,7 @@ export interface NodeCondition {
   readonly mtuBytes: number
 }
 
-/**
- * Returns the combined effect of the active faults on a node. They must be listed in the order in which they
- * started.
- */
+/** Returns the combined effect of the active faults on a node. They must be listed by start time. */
 export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondition {
   const links = faults.filter(isLinkFault).filter(({ nodes }) => nodes.includes(node))
   const mtuFaults = faults.filter(isMtuFault).filter((fault) => fault.node === node)
@@ -123,9 +114,7 @@ function processCondition(
   return 'running'
 }
 
-/**
- * Groups the nodes that can reach each other, because they are on the same side of every active partition.
- */
+/** Groups the nodes that can reach each other because they are on the same side of every active partition. */
 export function connectedGroups(nodes: readonly number[], faults: readonly Fault[]): number[][] {
   const partitions = faults.filter(isPartition)
   const nodesBySides = new Map<string, number[]>()
@@ -152,8 +141,7 @@ const isDirectChannelFault = (kind: FaultKind): boolean => kind === 'slow-direct
 /**
  * Limits kills so that a majority of the replicas always keeps its state. A replica without storage is blank
  * after it was killed: it has forgotten what it acknowledged, and its vote does not count until it has caught
- * up (docs/protocol, R2.2). If a majority were blank at the same time, the group could lose confirmed
- * commands.
+ * up (docs/protocol, R2.2). If a majority were blank together, the group could lose confirmed commands.
  */
 export class KillBudget {
   readonly #blankMax: number

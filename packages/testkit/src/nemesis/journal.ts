@@ -94,10 +94,7 @@ export class Journal {
   }
 }
 
-/**
- * Returns the host's monotonic clock in ms. On Linux, all processes share this clock, except in time
- * namespaces.
- */
+/** Returns the host's monotonic clock in ms. On Linux, all processes share it, except in time namespaces. */
 export function instantMs(): number {
   return Number(process.hrtime.bigint()) / nsPerMs
 }

@@ -1,6 +1,5 @@
 // The nemesis injects random faults into a real cluster that runs a service on each node. Faults come in
-// episodes, which are short bursts with quiet periods in between. See docs/internals/nemesis.md for the
-// design.
+// episodes: short bursts with quiet periods between them. For the design, see docs/internals/nemesis.md.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'
@@ -124,8 +123,7 @@ export class Nemesis<Service extends ControlledProcess> {
 
   /**
    * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover.
-   * It is a violation if this interrupts work on any other node. Call this before `play`, or between two
-   * episodes.
+   * It is a violation if this interrupts work on any other node. Call this before `play` or between episodes.
    *
    * @param longMs duration of a fault that lasts longer than the leases of the work
    * @param isReady returns whether a service is up to date, and part of a majority
@@ -208,9 +206,7 @@ export class Nemesis<Service extends ControlledProcess> {
     })
   }
 
-  /**
-   * Clears all faults and restarts any process that exited on its own. Resolves once everything is running.
-   */
+  /** Clears all faults and restarts any process that exited on its own. Resolves once everything runs. */
   async calm(): Promise<void> {
     this.faults = []
     for (const reconciler of this.#reconcilers) reconciler.reset()

@@ -6,9 +6,7 @@ import { equal, is } from 'uvu/assert'
 import type { Fault } from './faults.ts'
 import { Reconciler } from './reconciler.ts'
 
-/**
- * A fake part. Each move lasts until the test calls `end`. Conditions are letters, and `a` means no fault.
- */
+/** A fake part. A move lasts until the test calls `end`. Conditions are letters, and `a` means no fault. */
 class Part {
   readonly moves: string[] = []
   readonly errors: string[] = []
@@ -23,8 +21,7 @@ class Part {
       })
     }
 
-    // The reconciler derives a condition from faults, so `want` encodes its letter as a node id in a fake
-    // fault.
+    // The reconciler derives conditions from faults, so `want` encodes its letter as a fake fault's node id.
     const decodeLetter = ([fault]: readonly Fault[]): string =>
       fault && 'groups' in fault ? String.fromCharCode(...fault.groups.flat()) : 'a'
     this.reconciler = new Reconciler(decodeLetter, move, ({ message }) => this.errors.push(message))

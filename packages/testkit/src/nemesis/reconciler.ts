@@ -1,6 +1,5 @@
 // Applies faults to a real cluster. Faults can overlap, so they are not done and undone individually.
-// Instead, each part of the cluster has a reconciler that derives its desired condition from all active
-// faults.
+// Instead, each part of the cluster has a reconciler that derives its desired state from all active faults.
 
 import type { Fault, ProcessCondition } from './faults.ts'
 
@@ -45,9 +44,7 @@ export class Reconciler<Condition> {
     if (this.#loop === undefined && !this.#isInSync()) this.#loop = this.#reconcile()
   }
 
-  /**
-   * Clears all faults, and restores even a part that had none, because a daemon may have crashed on its own.
-   */
+  /** Clears all faults, and restores even a part that had none, because a daemon may have crashed anyway. */
   reset(): void {
     this.#actual = undefined
     this.setFaults([])

@@ -129,9 +129,7 @@ export class ReplicaProcess {
     return within(response, description, this.#responseTimeoutMs)
   }
 
-  /**
-   * Performs a client operation. If the process exits before it responds, the outcome of a write is unknown.
-   */
+  /** Performs a client operation. If the process exits before it responds, a write's outcome is unknown. */
   async perform(input: ClientInput, deadlineMs: number): Promise<RegisterResult> {
     const invokedAt = instantMs()
     try {

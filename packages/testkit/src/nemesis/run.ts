@@ -25,9 +25,7 @@ export interface Workload<Stats = object> {
   /** Waits until the service has recovered from all faults. Skipped after a violation. */
   recover(): Promise<void>
 
-  /**
-   * Checks the history. Always called, after the faults have ended and while the services are still running.
-   */
+  /** Checks the history. Always called, after the faults have ended and while the services still run. */
   judge(): Promise<void>
 
   /** Stops the clients, after the services were killed. */
@@ -60,9 +58,7 @@ export interface RunOptions<Stats> {
 
   readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Stats>
 
-  /**
-   * Receives a line for each fault, and a progress report every 10 s. Each line starts with a timestamp.
-   */
+  /** Receives a line for each fault, and a progress report every 10 s. Each line starts with a timestamp. */
   readonly log: (line: string) => void
 }
 

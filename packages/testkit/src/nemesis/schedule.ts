@@ -77,9 +77,7 @@ const lastsMsMin = 50
 const quietMsMax = 1500
 const faultsPerEpisodeMax = 4
 
-/**
- * One in this many episodes is special: a single long fault if `longMs` is set, and a stale delivery if not.
- */
+/** One in this many episodes is special: one long fault if `longMs` is set, and a stale delivery if not. */
 const specialEpisodeOneIn = 3
 
 /** One in this many single faults is short, so that it ends while the group may still be reacting to it. */
@@ -108,9 +106,7 @@ const staleDelivery = {
   /** Time in which the clients of the other nodes commit commands. */
   commitMs: 300,
 
-  /**
-   * The paused node's clients wait for up to this time plus `lastsMsMin`, so their deadline must be longer.
-   */
+  /** The paused node's clients wait up to this time plus `lastsMsMin`, so their deadline must be longer. */
   waitMsMax: 600,
 }
 

@@ -132,9 +132,7 @@ export function waitWithBudget<T>(wait: Wait<T>, sampleConditions: () => Promise
   })
 }
 
-/**
- * Returns whether the host was so busy between two samples that the group cannot be blamed for a lost lease.
- */
+/** Whether the host was so busy between two samples that the group is not to blame for a lost lease. */
 export function wasBusy(start: Conditions, end: Conditions): boolean {
   return busyMsBetween(start, end) > starvedFraction * (end.atMs - start.atMs)
 }

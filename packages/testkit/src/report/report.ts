@@ -27,9 +27,7 @@ const actorWidth = 9
 const continuationIndent = ' '.repeat(timeWidth + 2)
 const changeIndent = ' '.repeat(12)
 
-/**
- * A failure that the simulation itself detected. Two runs fail in the same way if their messages are equal.
- */
+/** A failure that the simulation itself detected. Two runs fail the same way if their messages are equal. */
 export class RunFailure extends Error {
   readonly details: string
 

@@ -17,9 +17,7 @@ const valueLengthMax = 90
 const fieldLengthMax = 40
 const fieldsShownMax = 4
 
-/**
- * Yields the differences between two values. A table's row counts as one change, however much of it differs.
- */
+/** Yields the differences between two values. A row counts as one change, however much of it differs. */
 export function* listChanges(before: unknown, after: unknown, path = ''): Generator<StateChange> {
   if (before === after) return
 

@@ -80,8 +80,7 @@ export class Transcript {
   /**
    * Adds an entry that a replica has just applied. Entries without records are ignored.
    *
-   * @param states the states before and after the entry, or `null` if the replica's build does not expose
-   * both
+   * @param states the states before and after the entry, or `null` unless the replica's build exposes both
    */
   add(nodeid: number, entry: Entry, states: readonly [before: unknown, after: unknown] | null): void {
     if (!this.#steps.has(entry.index)) this.#addStep(entry)

@@ -18,10 +18,7 @@ export function addCounts(a: CommandCounts, b: CommandCounts): CommandCounts {
   return Object.fromEntries(totals)
 }
 
-/**
- * Returns an error message that lists the commands without a single success, or `undefined` if there are
- * none.
- */
+/** Returns an error message listing the commands without a single success, or `undefined` if none exist. */
 export function describeNeverSucceeded(
   counts: CommandCounts,
   exemptNames: readonly string[],

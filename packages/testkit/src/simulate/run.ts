@@ -1,8 +1,7 @@
 // Plays one run in a simulated world, and shrinks runs that fail.
 //
 // A run has two phases. Faults are injected during the faulty phase, and the cluster must recover from them
-// in the calm phase that follows. A plan identifies a run by its seed and by the steps to play in the faulty
-// phase.
+// in the calm phase that follows. A plan identifies a run by its seed and the faulty phase's steps.
 
 import { mixSeeds } from './world/random.ts'
 import type { Statistics, WorldEventKind } from './world/statistics.ts'
@@ -13,10 +12,7 @@ export interface Plan {
   /** A 32-bit seed. */
   readonly seed: number
 
-  /**
-   * Step numbers of the faulty phase, ascending. Together with the seed, its number determines what a step
-   * does.
-   */
+  /** The faulty phase's steps, ascending. The seed and a step's number determine what the step does. */
   readonly steps: readonly number[]
 }
 

@@ -20,8 +20,7 @@ const quietTurnsMin = 10
  * await clock.advance(3_600_000)
  * ```
  *
- * Everything that waits for time to pass, such as a call's deadline, stays pending until the test moves the
- * clock.
+ * Everything that waits for time, such as a call's deadline, stays pending until the test moves the clock.
  */
 export class VirtualClock implements Clock {
   readonly #timers = new Timers()

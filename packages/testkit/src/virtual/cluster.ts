@@ -89,9 +89,7 @@ export class VirtualCluster<
   readonly #options: Required<VirtualClusterOptions<Service>>
   readonly #random: Random
 
-  /**
-   * Errors from services that failed to start. `repair` and `close` throw the first one and clear the list.
-   */
+  /** Errors from services that failed to start. `repair` and `close` throw the first and clear the list. */
   readonly #startErrors: unknown[] = []
 
   /** Creates a cluster, and resolves once the service has started on every node. */
@@ -113,9 +111,7 @@ export class VirtualCluster<
     this.#random = new Random(this.#options.seed)
   }
 
-  /**
-   * The services that can currently respond, by nodeid. Excludes any that are starting, closing or paused.
-   */
+  /** Services that can currently respond, by nodeid. Excludes any that are starting, closing or paused. */
   get services(): ReadonlyMap<number, Service> {
     const services = new Map<number, Service>()
     for (const { nodeid, instance } of this.#nodes) {

@@ -31,9 +31,7 @@ export function drawInitialBounds(setting: Setting, random: Random): ReplicaBoun
   return { limits: redraw<ReplicaLimits>(limits, choices, random), timeouts }
 }
 
-/**
- * Changes some of the current bounds, or restores their initial values. Timeouts may become far too short.
- */
+/** Changes some of the bounds, or restores their initial values. Timeouts may become far too short. */
 export function drawTunedBounds(current: ReplicaBounds, setting: Setting, random: Random): ReplicaBounds {
   return {
     limits: redraw<ReplicaLimits>(current.limits, listLimitChoices(setting), random, tunedOneIn),

@@ -71,9 +71,7 @@ export class Builds {
     }
   }
 
-  /**
-   * Installs the newest build on a node that cannot start because its build is too old for its stored data.
-   */
+  /** Installs the newest build on a node that cannot start because its build is too old for its data. */
   installNewest(nodeid: number): void {
     this.#run.census.count('build too old for its storage')
     this.#indexByNode.set(nodeid, this.#newestIndex)

@@ -2,8 +2,7 @@
 //
 // The history is checked for linearizability (I6) in two parts. Whenever a response arrives, its request must
 // have seen everything that was confirmed before it started. At the end of the run, the user's model must
-// accept all operations in log order. Because the log gives us that order, there is no need to search for
-// one.
+// accept all operations in log order. Because the log gives us that order, we need not search for one.
 
 import { type Caller, QuorateError, type Rejection } from '@quorate/core'
 import {

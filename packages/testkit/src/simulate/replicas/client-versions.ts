@@ -1,6 +1,5 @@
 // During an upgrade, replicas run different versions of the user's machine, and each version may come with
-// its own `client` and `invariant`. This file matches each replica with the right functions, and calls the
-// invariants.
+// its own `client` and `invariant`. This file picks each replica's functions, and calls the invariants.
 
 import { type Index, MachineView } from '@quorate/core/internal/simulation'
 import type { AnyClientOptions, SimulatedEvent, SimulatedReplica } from './clients.ts'
@@ -33,10 +32,7 @@ export class ClientVersions {
     this.#versions = listClientVersions(new MachineView(group.builds.newest), options)
   }
 
-  /**
-   * Returns the functions for the version that a replica runs, or else for the next newer version that has
-   * any.
-   */
+  /** Returns the functions for a replica's version, or else for the next newer version that has any. */
   find({ nodeid, loop }: Replica): ClientVersion {
     // The state's version is 0 until the replica has applied its first entry.
     const runningVersion = loop.replicated.versions.machine || this.#group.builds.installedOn(nodeid).version

@@ -1,5 +1,4 @@
-// Tests that `ObservedState` reports each command once: with the entry that applied it, and not when it is
-// repeated.
+// Tests that `ObservedState` reports each command once: with the entry that applied it, not when repeated.
 
 import {
   defineMachine,

@@ -84,10 +84,7 @@ export interface SimulatedReplica<State> {
   /** Cluster time at that entry, in milliseconds. */
   readonly nowMs: number
 
-  /**
-   * Events emitted since the last call of the invariant. After a restart, a replica can emit some of them
-   * again.
-   */
+  /** Events emitted since the invariant's last call. After a restart, a replica can emit some again. */
   readonly events: readonly SimulatedEvent[]
 }
 

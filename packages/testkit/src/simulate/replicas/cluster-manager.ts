@@ -1,16 +1,12 @@
 // Simulates the cluster manager that a group with the `votequorum` policy relies on. The manager stops nodes
-// for maintenance, and it fences unreachable nodes: it shuts them down and tells the survivors that they are
-// gone.
+// for maintenance, and fences unreachable nodes: it shuts them down and tells the survivors they are gone.
 
 import { classifyHandOver } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
 
-/**
- * A node may be reported as fenced once it is powered off, or once its Corosync or its process has died
- * (R5.22).
- */
+/** A node may be reported as fenced once it is powered off, or its Corosync or process has died (R5.22). */
 const fencingFaults = ['powerLoss', 'daemonDeath', 'daemonDeath', 'crash'] as const
 const fenceOneIn = 4
 const maintenanceOneIn = 12

@@ -152,9 +152,7 @@ export const replicaEventKinds = [
   'read confirmed',
 ] as const
 
-/**
- * The last two kinds are not in the list above, because they occur only in simulations of a user's machine.
- */
+/** The last two kinds are not listed above, because they occur only in simulations of a user's machine. */
 export type ReplicaEventKind =
   | (typeof replicaEventKinds)[number]
   | 'command rejected'

@@ -1,5 +1,4 @@
-// Tests that `tune` changes every tunable limit, on one node at a time, and only to values that a replica
-// accepts.
+// Tests that `tune` changes every tunable limit, on one node at a time, and only to valid values.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

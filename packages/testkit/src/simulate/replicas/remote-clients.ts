@@ -1,5 +1,4 @@
-// Simulates clients outside the group, which identify their commands by a client id and a sequence number
-// (R10.12).
+// Simulates clients outside the group, which identify commands by a client id and sequence number (R10.12).
 //
 // Their connections can break before, during or after a commit, so they retry each command through any
 // replica, and stale copies may arrive at any later time. The group must still apply each command at most
@@ -45,10 +44,7 @@ const staleCopyOneIn = 4
 const lostResponseOneIn = 3
 const finalCopyCount = 8
 
-/**
- * The test machine's `remote` reducer. It emits an event for any command that the group should have filtered
- * out.
- */
+/** The machine's `remote` reducer. It emits an event for a command that the group should have dropped. */
 export function applyRemote(
   records: RemoteState,
   { client, sequence, notAfterMs }: RemoteCommand,

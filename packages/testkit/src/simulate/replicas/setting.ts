@@ -2,8 +2,7 @@
 // behave. Anything that the caller does not choose is drawn from the seed, so that a range of seeds covers
 // small and large groups, with and without disks, and with limits low enough for runs to reach them.
 //
-// Node ids start at 1, and are assigned to the voters first, followed by the standbys, learners and
-// strangers.
+// Node ids start at 1, and are assigned to the voters first, then the standbys, learners and strangers.
 
 import type { ReplicaBounds, VoterSet } from '@quorate/core'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
@@ -16,9 +15,7 @@ export interface Setting extends ReplicaBounds {
   /** Number of nodes that may vote, but are not among the initial voters. */
   readonly standbys: number
 
-  /**
-   * True if the initial configuration lists the standbys, too. `votersMax` then chooses the initial voters.
-   */
+  /** True if the initial configuration also lists standbys. `votersMax` then picks the initial voters. */
   readonly listsStandbys: boolean
 
   /** Number of replicas that never vote. */
@@ -29,10 +26,7 @@ export interface Setting extends ReplicaBounds {
 
   readonly disks: boolean
 
-  /**
-   * True if the run may lose more stores than the protocol can survive. The group must then wait for its
-   * operator.
-   */
+  /** True if the run may lose more stores than the protocol survives. The group then needs its operator. */
   readonly losesMajority: boolean
 
   /** Voters that make a ring quorate: more than half of them, or any one, as with corosync's `two_node`. */
@@ -105,9 +99,7 @@ const upgradeOneIn = 4
 const changesOneIn = 2
 const listsStandbysOneIn = 4
 
-/**
- * Draws the setting of one run. Reordering or skipping draws would change the run that each seed produces.
- */
+/** Draws the setting of one run. Reordering or skipping draws would change the run of each seed. */
 export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
   const random = new Random(mixSeeds(seed, salts.setting))
   const voterCount = random.pick(voterCounts)

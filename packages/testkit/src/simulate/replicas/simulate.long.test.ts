@@ -57,9 +57,7 @@ const client: Options['client'] = ({ submit, read, random, waiting }) => {
   else submit('add', 1 + random.below(9))
 }
 
-/**
- * The client from the README, except that one in `wrongOneIn` reads is wrong. With 0, all reads are correct.
- */
+/** The README's client, except that one in `wrongOneIn` reads is wrong. With 0, all reads are correct. */
 function readsAndAdds(wrongOneIn: number): Options['client'] {
   return ({ submit, read, random, waiting }) => {
     if (waiting > 3) return

@@ -278,9 +278,7 @@ function isUpgradeRun({ machine, options, seed }: RunSpec): boolean {
   return options.upgrade ?? (machine.previous !== undefined && seed % 2 === 1)
 }
 
-/**
- * Gives a more helpful message to a liveness violation (I7) in which the group is stuck on an old version.
- */
+/** Gives a clearer message to a liveness violation (I7) in which the group is stuck on an old version. */
 function explainMissingSwitch(machine: Machine, played: Played): Played {
   if (played.invariant !== 'I7' || played.version === machine.version) return played
 
@@ -308,8 +306,7 @@ function shrinkFailure(spec: RunSpec, original: Played): SimulationFailure {
     playRun({ ...spec, plan: candidate }).invariant === original.invariant
   const { plan } = shrink(original.plan, stillFails, shrinkRunsMax)
 
-  // Play the shortest plan once more, this time recording its entries and the first divergence between
-  // replicas.
+  // Play the shortest plan once more, recording its entries and the first divergence between replicas.
   let transcript: Transcript | undefined
   let divergence: RunFailure | undefined
   const replay = playRun({ ...spec, plan }, (group) => {

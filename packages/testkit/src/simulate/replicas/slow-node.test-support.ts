@@ -156,10 +156,7 @@ export class SlowNodeRun {
   }
 }
 
-/**
- * True if the replica is in an epoch that has committed its first entry, and is not just the trial of an
- * upgrade.
- */
+/** True if the replica is in an epoch that has committed its first entry, and is not an upgrade's trial. */
 function isCommitting({ active, installed, commit }: State): boolean {
   if (!active || installed === null) return false
 

@@ -32,9 +32,7 @@ interface StateBefore
   readonly hasOpenReads: boolean
 }
 
-/**
- * Patches the loop's engine so that it calls `onStep` after each step, before the loop acts on the outputs.
- */
+/** Patches the loop's engine to call `onStep` after each step, before the loop acts on the outputs. */
 export function observeSteps({ engine }: Loop, nodeid: number, onStep: (step: Step) => void): void {
   const { state } = engine
   const originalStep = engine.step.bind(engine)

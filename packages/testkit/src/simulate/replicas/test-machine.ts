@@ -47,8 +47,7 @@ export const testMachine: Machine = defineVersion(newestVersion)
 function defineVersion(version: number): Machine<TestState> {
   const previous = version > 1 ? defineVersion(version - 1) : undefined
 
-  // Each version hashes differently, so that a replica diverges if it applies an entry with the wrong
-  // version.
+  // Each version hashes differently, so a replica diverges if it applies an entry with the wrong version.
   const hashMultiplier = 29 + 2 * version
 
   function write(state: TestState, id: CommandId, context: Context): WriteResult {

@@ -10,8 +10,7 @@
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
  * - `storage`: a write is inconsistent with the disk's contents, or a replica cannot load what it has stored.
  * - `machine`: a reducer has failed.
- * - `upgrade`: the group could not switch to the newest version of the machine, or has switched despite a
- *   hold.
+ * - `upgrade`: the group could not switch to the newest machine version, or has switched despite a hold.
  * - `your invariant`: the caller's own invariant.
  */
 export type InvariantName =

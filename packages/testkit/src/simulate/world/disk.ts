@@ -33,9 +33,7 @@ export class DiskLife {
    */
   readonly done: number[] = []
 
-  /**
-   * Number of writes on the disk after the process stopped, which may include some that were still pending.
-   */
+  /** Number of writes on the disk after the process stopped, which may include some that were pending. */
   kept = 0
 
   /** True if the disk lost everything after the process stopped. */
@@ -80,9 +78,7 @@ export class Disk {
     return this.#pending.length === 0
   }
 
-  /**
-   * Opens the disk for a new process and returns its contents. Half of the time, a full disk has space again.
-   */
+  /** Opens the disk for a new process and returns its content. Half the time, a full disk has space again. */
   open(): LoopStorage['stored'] {
     this.#hasFailed = false
     if (this.#environment.random.oneIn(2)) this.isFull = false
@@ -124,10 +120,7 @@ export class Disk {
     return completed
   }
 
-  /**
-   * Called when the process dies. A random prefix of the pending writes reaches the disk, and the rest is
-   * lost.
-   */
+  /** Called if the process dies. A random prefix of the pending writes reaches the disk; the rest is lost. */
   crash(): void {
     const { random, statistics } = this.#environment
     const prefixLength = random.below(this.#pending.length + 1)
@@ -141,10 +134,7 @@ export class Disk {
     this.#syncingCount = 0
   }
 
-  /**
-   * Frees up space and cancels any delay. If a write of the current process has failed, its writes keep
-   * failing.
-   */
+  /** Frees space and cancels any delay. If a write of the current process failed, its writes keep failing. */
   repair(): void {
     this.isFull = false
     this.slowUntilUs = 0

@@ -1,9 +1,7 @@
 // The network between the Corosync daemons. It decides which nodes can reach each other, when each packet
-// arrives, and when nodes form a new ring, which is the set of daemons that currently share one message
-// order.
+// arrives, and when nodes form a new ring, the set of daemons that currently share one message order.
 //
-// Changing the connectivity does not change any ring. As in a real cluster, the daemons notice only later
-// (`reform`).
+// Changing the connectivity changes no ring. As in a real cluster, the daemons notice only later (`reform`).
 
 import { type Daemon, formRing } from '@quorate/core/internal/simulation'
 import type { Environment } from './environment.ts'
@@ -53,9 +51,7 @@ export class Network {
     this.refresh()
   }
 
-  /**
-   * Recomputes which daemons each host can receive from. Must be called after a daemon has died or started.
-   */
+  /** Recomputes which daemons each host can receive from. Call this after a daemon has died or started. */
   refresh(): void {
     for (const host of this.#hosts) {
       const { daemon, blockedSenders } = host
@@ -199,9 +195,7 @@ export class Network {
   }
 }
 
-/**
- * Returns whether `candidates` are exactly the members of a daemon's ring, and all of them are still in it.
- */
+/** Returns whether `candidates` are exactly the members of a daemon's ring, and all are still in it. */
 function matchesRing(candidates: readonly Daemon[], { ring }: Daemon): boolean {
   return candidates.length === ring.nodes.size && candidates.every((candidate) => candidate.ring === ring)
 }

@@ -119,9 +119,7 @@ export class Process {
     this.#completedWrites = []
   }
 
-  /**
-   * Polls the sources, starting at a random one, until one has work. Returns false if nothing could be done.
-   */
+  /** Polls the sources, starting at a random one, until one has work. Returns false if none had any. */
   runTurn(): boolean {
     if (this.isHung) return false
 

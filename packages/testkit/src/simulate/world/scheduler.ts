@@ -1,6 +1,5 @@
-// Chooses what happens next in a simulated world. All the work of a node is divided into small actions, such
-// as receiving packets or completing writes, and performing them in random order explores their
-// interleavings.
+// Chooses what happens next in a simulated world. All of a node's work is divided into small actions, such as
+// receiving packets or completing writes, and performing them in random order explores their interleavings.
 //
 // Every method that attempts an action returns whether there was anything to do.
 

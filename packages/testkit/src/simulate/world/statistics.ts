@@ -1,5 +1,4 @@
-// Counts how often each kind of event has occurred. If a kind never occurs, the code that handles it was not
-// tested.
+// Counts how often each kind of event occurs. If a kind never occurs, the code that handles it is untested.
 
 import { modelEvents } from '@quorate/core/internal/simulation'
 

@@ -1,5 +1,4 @@
-// A seat booking service with planted bugs, which simulate-service.long.test.ts expects the simulator to
-// find.
+// A booking service with planted bugs, which simulate-service.long.test.ts expects the simulator to find.
 //
 // The environment variable BUG enables one bug. Most of its values name a location that then throws (see
 // `breakIn`), and the rest enable a logic error. EXPECTED is a pattern for errors that the simulation should
@@ -127,9 +126,7 @@ const serviceV2 = defineService({
   }),
 })
 
-/**
- * Creates a caller that ignores failures, like a careless test. The simulation must still detect the bugs.
- */
+/** Creates a caller that ignores failures, like a careless test. The simulation must still find the bugs. */
 const createCaller = (token: string): SimulatedCaller<typeof serviceV1> => ({
   token,
   async act({ client, options, random }) {

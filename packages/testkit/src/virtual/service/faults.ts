@@ -46,9 +46,7 @@ interface Fault {
   cause(context: FaultContext): unknown
 }
 
-/**
- * Statuses that proxies use for their own errors. Cloudflare has 521, and a maintenance page may send 200.
- */
+/** Statuses of proxies' own errors. Cloudflare has 521, and a maintenance page may send 200. */
 const proxyStatuses = [200, 404, 409, 429, 500, 502, 503, 521]
 
 const slowWritesMs = [50, 500, 3_000]
@@ -132,9 +130,7 @@ function slowDownGroup({ cluster, random, waitUpTo }: FaultContext): Promise<voi
   return waitUpTo(30_000)
 }
 
-/**
- * Drains a node and resumes it, whether or not its work has finished. This must not abort any of that work.
- */
+/** Drains a node and resumes it, even if its work is unfinished. This must not abort any of that work. */
 async function drainAndResume({ cluster, nodeid, waitUpTo }: FaultContext): Promise<void> {
   const ignoreAbort = (error: { code?: string }) =>
     error.code === 'Aborted' ? undefined : Promise.reject(error)

@@ -190,9 +190,7 @@ function fillRandomly(
   return view
 }
 
-/**
- * JWT libraries use `crypto.subtle`. Its work runs on other threads, so the simulation has to wait for it.
- */
+/** JWT libraries use `crypto.subtle`. Its work runs on other threads, so the simulation must wait for it. */
 function replaceSubtleCrypto(): void {
   const { subtle } = globalThis.crypto
   const prototype = Object.getPrototypeOf(subtle)
@@ -215,9 +213,7 @@ function replaceNetwork(): void {
   replace([net, http.Agent.prototype], 'createConnection', connect)
 }
 
-/**
- * An HTTP server checks for slow requests on a real timer, which would disturb the run and keep it in memory.
- */
+/** An HTTP server checks for slow requests on a real timer, which would disturb the run and retain it. */
 function stopConnectionChecks(this: http.Server): void {
   for (const key of Object.getOwnPropertySymbols(this)) {
     if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()

@@ -20,8 +20,7 @@ export interface Acting<S extends AnyService> {
 
   /**
    * The connection's options, for creating other clients such as a `LockClient`. The simulation does not
-   * count their calls, so if they submit the same command as `client`, it will appear to be applied too
-   * often.
+   * count their calls, so if they submit the same command as `client`, it appears to be applied too often.
    */
   readonly options: ClientOptions
 

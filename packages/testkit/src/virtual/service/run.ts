@@ -101,9 +101,7 @@ export class Run<S extends AnyService> implements SimulatedRun {
     if (violation !== undefined) throw new RunFailure('An outcome is false', violation)
   }
 
-  /**
-   * Waits for every node, since one that rejoined may still be applying expensive commands that it missed.
-   */
+  /** Waits for every node, since one that rejoined may still be applying expensive commands it missed. */
   async #catchUp(): Promise<void> {
     for (const nodeid of this.cluster.nodes) {
       await this.cluster.callNode(nodeid, ({ replica }) => replica.barrier({ deadlineMs: catchUpDeadlineMs }))

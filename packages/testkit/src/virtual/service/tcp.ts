@@ -49,9 +49,7 @@ export class VirtualSocket extends Duplex {
   /** The other end, or `null` if the connection never reached a server. */
   peer: VirtualSocket | null = null
 
-  /**
-   * True if everything that this end sends is lost, as behind a firewall that has forgotten the connection.
-   */
+  /** True if everything that this end sends is lost, as behind a firewall that forgot the connection. */
   isMuted = false
 
   /** True once this end has received the response to a WebSocket's handshake. */
@@ -318,8 +316,7 @@ export class Tcp implements Disposable {
     serverEnd.peer = clientEnd
     clientEnd.peer = serverEnd
 
-    // Swallow errors for now, since a server never learns of a connection that is reset before it is
-    // accepted.
+    // Swallow errors for now, since a server never learns of a connection reset before it is accepted.
     serverEnd.on('error', () => {})
     clientEnd.send(() => {
       if (serverEnd.destroyed || !server.listening) {

@@ -51,8 +51,7 @@ export class Histories {
     }
     this.#firstRandom = group.random
 
-    // Forget the old group's epochs, because the new group can have lower ballots if the voters lost their
-    // disks.
+    // Forget the old group's epochs, because the new group can have lower ballots if voters lost their disks.
     this.first.epochLogs = new EpochLogs(this.first.entries)
   }
 

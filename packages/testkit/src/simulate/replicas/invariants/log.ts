@@ -14,17 +14,13 @@ import {
 } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
-/**
- * Digests are expensive, so only every fourth index is sampled, in addition to the final state of the run.
- */
+/** Digests are expensive, so only every fourth index is sampled, in addition to the run's final state. */
 const digestInterval = 4
 
 interface Commit {
   readonly chain: Chain
 
-  /**
-   * Epoch of the first replica to report the commit. The entry was committed in this epoch or an earlier one.
-   */
+  /** Epoch of the first replica to report the commit. The entry was committed in this epoch or earlier. */
   readonly epoch: Ballot
 }
 
@@ -89,8 +85,7 @@ interface InitialLog {
 
 /**
  * I2: a committed entry is in the log of every later epoch. A replica may report a commit after a later epoch
- * has already started, so we check both new epochs against known commits and new commits against known
- * epochs.
+ * has started, so we check both new epochs against known commits and new commits against known epochs.
  */
 export class EpochLogs {
   readonly #entries: CommittedEntries
@@ -163,10 +158,7 @@ function containsEntry({ base, firstIndex, chains }: InitialLog, index: Index, c
   return index < firstIndex || chains[index - firstIndex] === chain
 }
 
-/**
- * Says how an adopted log contradicts a commit, if it does. An entry that was compacted away counts as a
- * match.
- */
+/** Says how an adopted log contradicts a commit, if it does. A compacted entry counts as a match. */
 function describeMismatch(log: Log, base: Index, index: Index, committedChain: Chain): string | undefined {
   if (base < index) return `ends at ${base}`
 
@@ -175,9 +167,7 @@ function describeMismatch(log: Log, base: Index, index: Index, committedChain: C
   return undefined
 }
 
-/**
- * I3: the state depends only on the committed entries, so all replicas have the same digest at each index.
- */
+/** I3: the state depends only on the committed entries, so all replicas have the same digest per index. */
 export class StateDigests {
   readonly #digests = new Map<Index, number>()
 

@@ -1,6 +1,5 @@
 // Checks that a replica's memory use is bounded (I8). Three things could grow without limit: the uncommitted
-// tail of its log, the old entries that it retains, and the proposals that it queues while catching up as a
-// joiner.
+// tail of its log, the old entries it retains, and the proposals it queues while catching up as a joiner.
 
 import type { ReplicaLimits } from '@quorate/core'
 import type { State } from '@quorate/core/internal/simulation'
