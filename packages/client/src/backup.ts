@@ -15,8 +15,7 @@ export interface BackupOptions extends ClientOptions {
  * it is complete.
  *
  * @throws {ServiceError} `identity-needed` or `forbidden` if the client is not authenticated as an operator,
- * `unavailable` if no node can respond, or `interrupted` if the node or the connection fails during the
- * download
+ * `unavailable` if no node can respond, or `interrupted` if the node or connection fails during the download
  */
 export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
   checkSignalOption(options)

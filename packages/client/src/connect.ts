@@ -75,8 +75,7 @@ export interface ConnectOptions extends Omit<NodesOptions, 'token'> {
 export interface ServiceClient<Types extends Operations> {
   /**
    * One function for each exposed command. It retries the command until a node responds, and the group
-   * applies it only once. If it throws, the `outcome` of the error says whether the command may have been
-   * applied.
+   * applies it only once. If it throws, the error's `outcome` says whether the command may have been applied.
    *
    * Concurrent commands are applied in any order. To order two commands, await the first.
    */
@@ -105,8 +104,7 @@ export interface ServiceClient<Types extends Operations> {
   readonly live: Lives<Types['watches']>
 
   /**
-   * Yields the events that the machine emits after the stream starts (see `Stream.start`). It resumes like a
-   * watch.
+   * Yields the events emitted after the stream starts (see `Stream.start`). It resumes like a watch.
    *
    * @throws {ServiceError} `too-old` or `superseded` if events were missed and no node still has them
    */
@@ -167,8 +165,7 @@ type PartsOf<Service> = Service extends { readonly parts: infer Parts } ? Parts 
 const defaultDeadlineMs = 30_000
 
 /**
- * Returns a client of a service. It opens connections when it needs them, and runs in Node.js and in
- * browsers.
+ * Returns a client of a service. It opens connections on demand, and runs in Node.js and in browsers.
  *
  * ```ts
  * import type { service } from './service.ts'

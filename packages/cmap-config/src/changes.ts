@@ -1,6 +1,5 @@
 // Turns changes to single keys into change sets, and delivers the sets to an async iterator. A change set
-// (`CmapChanges`) holds the keys that changed together, such as during one reload, each with its old and new
-// value.
+// (`CmapChanges`) holds the keys that changed together, as in one reload, each with its old and new value.
 
 import { isDeepStrictEqual } from 'node:util'
 import { CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'

@@ -51,8 +51,7 @@ export interface ConfigMap extends AsyncDisposable {
   /**
    * Returns a key's value with its type and length. If `type` is given, returns only the value.
    *
-   * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: there is no such key; `CS_ERR_INVALID_PARAM`: it has another
-   * type
+   * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: no such key exists; `CS_ERR_INVALID_PARAM`: its type differs
    */
   get(key: string): Promise<CmapValue>
   get<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]>

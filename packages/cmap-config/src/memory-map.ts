@@ -21,10 +21,7 @@ interface Write {
   readonly value: CmapValue | undefined
 }
 
-/**
- * A map in memory that behaves like `Cmap`, for development and tests. It notifies its handlers
- * synchronously.
- */
+/** An in-memory map that acts like `Cmap`, for development and tests. It notifies handlers synchronously. */
 export class MemoryMap implements WritableMap {
   readonly #entries = new Map<string, CmapValue>()
   readonly #subscriptions = new Set<Subscription>()

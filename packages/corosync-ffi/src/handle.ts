@@ -136,8 +136,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
    * Calls a library function on this thread, passing the handle as its first argument. If the daemon hangs,
    * so does the call.
    *
-   * @throws {CorosyncError} the function's error; `CLOSED`; `CS_ERR_TRY_AGAIN` if another thread is using the
-   * handle
+   * @throws {CorosyncError} the call's error; `CLOSED`; `CS_ERR_TRY_AGAIN` if another thread uses the handle
    */
   protected call(name: string, ...args: Argument[]): void {
     this.#requireIdle(name)
@@ -183,9 +182,8 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Dispatches events manually, which you only need to do with `autoDispatch: false`. `ONE` blocks the event
-   * loop until an event arrives, and `BLOCKING` blocks it until a handler closes this handle. See
-   * cpg_dispatch(3).
+   * Dispatches events manually, which is only needed with `autoDispatch: false`. `ONE` blocks the event loop
+   * until an event arrives, and `BLOCKING` blocks it until a handler closes this handle. See cpg_dispatch(3).
    *
    * @returns false only if `ONE_NONBLOCKING` found no event
    * @throws {CorosyncError} `CS_ERR_LIBRARY` if the daemon has died; `CS_ERR_BAD_OPERATION` if called from

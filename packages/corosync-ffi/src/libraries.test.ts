@@ -23,8 +23,7 @@ const omitted: Readonly<Record<string, RegExp>> = {
   'cpg.h': /^cpg_(zcb_|initialize$)/,
   // quorum_initialize uses model V0, which does not report the ring.
   'quorum.h': /^quorum_initialize$/,
-  // `VoteQuorum` only reads votes. Notifications come from libquorum, and votes are set with Corosync's own
-  // tools.
+  // `VoteQuorum` only reads votes. Notifications come from libquorum; votes are set with Corosync's tools.
   'votequorum.h': /^votequorum_(set|track|qdevice)/,
 }
 

@@ -1,5 +1,4 @@
-// libc stands in for Corosync's libraries: abs(3) returns its argument as a status, and qsort(3) calls a
-// callback.
+// libc stands in for Corosync's libraries: abs(3) returns its argument as a status, and qsort(3) calls back.
 
 import { createRequire } from 'node:module'
 import { test } from 'uvu'

@@ -159,10 +159,7 @@ for (const on of ['loop', 'thread'] as const) {
     for (const fd of pipes) closeSync(fd)
   })
 
-  /**
-   * Runs `code` with a `watch` in its own process. Returns 'closed' if the process lived until the watch was
-   * closed.
-   */
+  /** Runs `code` with a `watch` in its own process. Returns 'closed' if it lived until the watch closed. */
   const runInChild = (code: string): string => {
     const script = `
       import { openSync } from 'node:fs'

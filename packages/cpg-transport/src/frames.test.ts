@@ -143,8 +143,7 @@ test('decoding random bytes neither throws nor reads beyond their end', () => {
   }
 })
 
-// Reassembly. Its argument is the maximum size of a message, and `add` returns `undefined` until a message is
-// complete.
+// Reassembly. Its argument is the maximum message size, and `add` returns `undefined` until one is complete.
 
 const ann: Member = { nodeid: 1, pid: 10 }
 const bob: Member = { nodeid: 2, pid: 10 }

@@ -371,9 +371,7 @@ test('a long message keeps its place between small ones', () => {
 
 const limits = { atomicBytesMax, packBytesMax: atomicBytesMax, queueBytesMax: 400, queueMessagesMax: 8 }
 
-/**
- * Returns numbers below `limit`, the same in every run: the upper bits of a linear congruential generator.
- */
+/** Returns numbers below `limit`, the same in each run: the upper bits of a linear congruential generator. */
 function randomNumbers(seed: number): (limit: number) => number {
   let state = BigInt(seed)
   return (limit) => {

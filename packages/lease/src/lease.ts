@@ -81,8 +81,7 @@ export interface LeaseOptions {
 }
 
 /**
- * A lease that is correct even after a pause of the process. Dispose of it, or call `end`, once the work is
- * over.
+ * A lease that stays correct if the process pauses. Dispose of it, or call `end`, once the work is over.
  *
  * ```ts
  * using lease = new Lease({ within: [attempt.lease, lock] })
@@ -151,10 +150,7 @@ export class Lease implements HeldLease, Disposable {
     this.dispose()
   }
 
-  /**
-   * Frees the timer and the listeners. The signal does not fire any more. Unlike `using`, this also works in
-   * jsdom.
-   */
+  /** Frees the timer and the listeners. The signal no longer fires. Unlike `using`, this works in jsdom. */
   dispose(): void {
     this.#isActive = false
     this.#cancelTimer()
@@ -190,8 +186,7 @@ export class Lease implements HeldLease, Disposable {
 
 /**
  * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a
- * request. The holder must count from the moment at which it sent that request, so that its own lease expires
- * first.
+ * request. The holder must count from when it sent that request, so that its own lease expires first.
  */
 export class RenewableLease extends Lease {
   /** A separate object, because the base class reads it before `this` is initialized. */
@@ -209,10 +204,7 @@ export class RenewableLease extends Lease {
     return this.#term.expiresAtMs
   }
 
-  /**
-   * Postpones the end of the lease. Has no effect if the signal has fired, or if the lease already lasts
-   * longer.
-   */
+  /** Postpones the lease's end. Has no effect if the signal has fired or the lease already lasts longer. */
   extend(expiresAtMs: number): void {
     // Reading `aborted` ends a lease that is overdue, so a late renewal cannot revive it.
     if (!this.signal.aborted) this.#term.expiresAtMs = Math.max(this.#term.expiresAtMs, expiresAtMs)

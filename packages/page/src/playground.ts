@@ -82,10 +82,7 @@ export interface PlaygroundState {
 
   readonly nodes: readonly PlaygroundNode[]
 
-  /**
-   * The last entry after which all nodes were seen with the same digest; `null` while a node is down or
-   * behind.
-   */
+  /** The last entry after which all nodes showed the same digest; `null` while a node is down or behind. */
   readonly agreement: { readonly index: number; readonly digest: string } | null
 
   /**

@@ -80,8 +80,7 @@ async function lockAndOpen(path: string, diskBytesMax: number): Promise<FileStor
     removeUnfinishedFiles(folder, recovered)
 
     // If the last process was killed, its last write failed, or the directory was just copied, some data may
-    // exist only in the page cache. It must be durable before we build on it or delete the files that it
-    // replaces.
+    // exist only in the page cache. It must be durable before we build on it or delete the files it replaces.
     await rewriteLastBatch(folder, recovered)
     for (const name of readdirSync(folder)) await syncPath(join(folder, name))
     await syncPath(folder)

@@ -228,8 +228,7 @@ export interface DiskFaults {
 }
 
 /**
- * Records what this process does to the files of a folder during `run`, and which writes `run` reports as
- * confirmed.
+ * Records what this process does to a folder's files during `run`, and which writes `run` confirms.
  *
  * @param before contents of the disk
  * @param past events since `before`, by processes that were killed without a power loss
@@ -255,10 +254,7 @@ export async function recordDisk(
   }
 }
 
-/**
- * Routes the file system calls of the storage backend through `recorder`. Returns a function that undoes
- * this.
- */
+/** Routes the storage backend's file system calls through `recorder`. Returns a function that undoes this. */
 function patchFs(recorder: Recorder): () => void {
   const original = { ...fsPromises }
   const { rmSync: originalRmSync, truncateSync: originalTruncateSync } = fs

@@ -35,10 +35,7 @@ const livesPerDirectory = process.env['QUORATE_TEST_ALL'] === '1' ? 10 : 2
 const losses = Number(process.env['QUORATE_STORAGE_LOSSES'] ?? lossesPerLife * livesPerDirectory)
 const writesPerLife = 60
 
-/**
- * Continues the workload after the earlier lives, with `inFlight` writes at a time. Reports each confirmed
- * write.
- */
+/** Continues the workload after earlier lives, with `inFlight` writes at a time. Reports confirmed writes. */
 async function runLife(
   path: string,
   seed: number,
@@ -68,9 +65,7 @@ async function runLife(
 const afterWrite = (events: readonly DiskEvent[], start: number): number =>
   events.findIndex(({ kind }, index) => kind === 'write' && index >= start) + 1 || events.length
 
-/**
- * Checks the storage after a loss, and that it accepts writes. Returns the number of the last write in it.
- */
+/** Checks the storage after a loss, and that it accepts writes. Returns the number of its last write. */
 async function reopenAndVerify(path: string, expected: readonly unknown[], label: string): Promise<number> {
   const storage = await openStorage({ path })
   const commit = (await storage.load())?.record.commit ?? 0

@@ -149,8 +149,7 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
   const file = openSync(path, 'r')
   await reader.close()
 
-  // `file` reuses a descriptor number of the reader. `closeSync` throws if the second `close` has closed this
-  // number.
+  // `file` reuses the reader's descriptor number. `closeSync` throws if the second `close` closed it.
   closeSync(file)
 })
 

@@ -70,10 +70,7 @@ export const record = (commit: number): StorageRecord => ({
   digest: null,
 })
 
-/**
- * The MessagePack encoding of a TICK entry up to its time: an array of two, the type 3, and the uint32
- * marker.
- */
+/** A TICK entry in MessagePack, up to its time: an array of two, the type 3, and the uint32 marker. */
 const tickPrefix = [0x92, 3, 0xce]
 
 export const tickBytes = tickPrefix.length + Uint32Array.BYTES_PER_ELEMENT

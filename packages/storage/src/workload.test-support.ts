@@ -74,9 +74,7 @@ export class Workload {
     return this.#random(odds) === 0
   }
 
-  /**
-   * Returns the first chunk of a snapshot, and queues its other writes. Some snapshots are never completed.
-   */
+  /** Returns a snapshot's first chunk, and queues its other writes. Some snapshots are never completed. */
   #startSnapshot(): StorageWrite {
     const chunks: StorageWrite[] = []
     let offset = 0
@@ -134,10 +132,7 @@ export class Workload {
     return { append }
   }
 
-  /**
-   * Drops a random number of entries from the start of the log, and returns the index that it now starts
-   * after.
-   */
+  /** Drops a random number of the log's first entries, and returns the index that it now starts after. */
   #forget(): number {
     const count = this.#random(this.#entries.length + 1)
     this.#logStart = this.#positionAfter(count)

@@ -1,5 +1,4 @@
-// Small helpers that several of Quorate's packages share. They run in browsers, too. Any release may change
-// them.
+// Small helpers that Quorate's packages share. They run in browsers, too. Any release may change them.
 
 export { createByName } from './by-name.ts'
 export { recognizeCopies } from './copies.ts'

@@ -7,9 +7,7 @@ const isSignal = (value: unknown): boolean =>
 
 const describeType = (value: unknown): string => (value === null ? 'null' : typeof value)
 
-/**
- * Returns an error message, or `null` if `options` is an object whose `signal` is absent or an `AbortSignal`.
- */
+/** Returns a message, or `null` if `options` is an object whose `signal` is absent or an `AbortSignal`. */
 export function signalOptionProblem(options: unknown): string | null {
   if (typeof options !== 'object' || options === null) {
     return `The options must be an object, such as { signal } (got ${describeType(options)})`

@@ -28,9 +28,7 @@ function ownMessage(thrown: unknown): string {
   return 'message' in thrown ? String(thrown.message) : JSON.stringify(thrown)
 }
 
-/**
- * Returns the message of a thrown value, followed by any causes that it does not already quote. Never throws.
- */
+/** Returns a thrown value's message, followed by any causes that it does not already quote. Never throws. */
 export function reasonOf(thrown: unknown): string {
   try {
     const [message = '', ...innerMessages] = unwrap(thrown).map(ownMessage)

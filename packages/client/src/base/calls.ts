@@ -58,9 +58,7 @@ export interface Page<Item = unknown> {
   readonly cursor: string | null
 }
 
-/**
- * Thrown when the service rejects a call. A rejected command changed nothing, unless `outcome` is `unknown`.
- */
+/** Thrown if the service rejects a call. A rejected command changed nothing unless `outcome` is `unknown`. */
 export class ServiceRejection<Code extends string = string> extends ServiceError {
   declare readonly code: Code
 

@@ -28,10 +28,7 @@ export interface PutJobOptions extends ChangeOptions {
 /** Selects runs. `text` matches the runs whose output or message contains that string. */
 export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
-/**
- * By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due
- * times.
- */
+/** By default, the period is one hour before and after now, with at most 500 past runs and 500 due times. */
 export type ScheduleOptions = Omit<InputOf<JobsOperations['queries']['schedule']>, 'text'>
 
 /**
@@ -92,8 +89,7 @@ export class JobClient implements AsyncDisposable {
 
   /**
    * Runs the checks of `put` that do not depend on other jobs, without changing anything. Omit `spec` to
-   * check a deletion. Returns the change's effect on each quota, so that the caller can add up several
-   * changes.
+   * check a deletion. Returns the change's effect on each quota, so the caller can add up several changes.
    *
    * @throws {ServiceError} in the same cases as `put`
    */

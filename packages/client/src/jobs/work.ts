@@ -32,9 +32,7 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   log(line: string): void
 }
 
-/**
- * Performs a run. If it throws, the run has failed, and its output ends with the error's stack and causes.
- */
+/** Performs a run. If it throws, the run fails, and its output ends with the error's stack and causes. */
 export type Handler = (work: Work) => unknown
 
 type Warn = (message: string) => void

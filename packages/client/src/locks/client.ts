@@ -22,8 +22,7 @@ import { type CampaignOptions, LockSession, type SessionOptions, timeoutError } 
  * - `released-by-operator`: an operator took the lock away. The session continues.
  * - `deadlock`: the request would cause a deadlock; `details.cycle` shows who would wait for whom. Release
  *   what the `owner` of this request holds, and start over.
- * - `upgrade-rejected`: an owner that shares a lock has asked for it exclusively. Release the shared lock
- *   first.
+ * - `upgrade-rejected`: an owner that shares a lock asked for it exclusively. Release the shared lock first.
  * - `permits-differ`: the name is in use for another kind of lock, or with another number of permits.
  * - `not-holder`: this request no longer holds the lock.
  * - `no-lock`: nobody holds the lock.
@@ -111,8 +110,7 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Follows an election. Yields the current leader, and then the leader after each change; `null` if there is
-   * none.
+   * Follows an election. Yields the leader now and after each change; `null` if there is none.
    *
    * @throws the signal's reason
    */

@@ -12,8 +12,7 @@ export interface Seen {
 
 /**
  * Remembers the highest token of each lock, and rejects lower ones. Works only for exclusive locks. The
- * holders of a shared lock have different tokens, and the lower ones would be rejected although they are
- * valid.
+ * holders of a shared lock have different tokens, and the lower ones would be rejected despite being valid.
  *
  * ```ts
  * const fence = new Fence()

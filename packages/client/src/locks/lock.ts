@@ -225,8 +225,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
     if (this.#releasing !== undefined) return this.#releasing
     this.#onRelease()
 
-    // Record a loss now, because the holder may check `signal` later to see whether it held the lock
-    // throughout.
+    // Record a loss now, because the holder may check `signal` later to see if it held the lock throughout.
     const { signal } = this.#commands.lease
     if (signal.aborted) this.lose(signal.reason)
     this.#lease?.dispose()

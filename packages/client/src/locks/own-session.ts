@@ -29,9 +29,7 @@ export class OwnSession {
     this.#nodes = nodes
   }
 
-  /**
-   * Acquires locks, with a new session if necessary. Returns `null` if they were not granted within `waitMs`.
-   */
+  /** Acquires locks, with a new session if needed. Returns `null` if not granted within `waitMs`. */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions): Promise<Lock | null> {
     const { signal, waitMs = Number.POSITIVE_INFINITY } = options
     checkDuration('waitMs', waitMs)
@@ -64,8 +62,7 @@ export class OwnSession {
     if (this.#stopping.signal.aborted) return false
     if (code === 'session-ended') return true
 
-    // Until a session has been opened, the URLs may be mistyped, and a call without `waitMs` would hang
-    // silently.
+    // Until a session is opened, the URLs may be mistyped, and a call without `waitMs` would hang silently.
     const hasEverOpened = this.#session !== undefined
     return code === 'unavailable' && hasEverOpened
   }

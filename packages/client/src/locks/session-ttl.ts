@@ -39,9 +39,7 @@ export interface Outage {
   readonly defaultTtlMs: number
 }
 
-/**
- * Returns a warning if a session has less safe time than it would with the defaults, and otherwise `null`.
- */
+/** Returns a warning if a session has less safe time than with the defaults, and otherwise `null`. */
 export function shortSessionWarning(
   { failureDetectionMs, defaultTtlMs }: Outage,
   ttlMs: number,

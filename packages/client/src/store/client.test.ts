@@ -9,8 +9,7 @@ import { StoreClient } from './client.ts'
 test('`deletePrefix` is unapplied only if none of its transactions was applied', async () => {
   const rejection = { error: { code: 'forbidden', message: 'The role was taken away' } }
 
-  // The node returns the cluster time, applies the first call's first transaction, and then denies
-  // everything.
+  // The node returns the cluster time, applies the first call's first transaction, then denies everything.
   const bodies = [{ result: { nowMs: 0 } }, { result: { deleted: 1, remaining: 1 } }]
   const server = createServer((_, response) => {
     const body = bodies.shift()

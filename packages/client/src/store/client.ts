@@ -57,8 +57,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the
-   * store.
+   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same store revision.
    *
    * @throws {ServiceError} `compacted` if this revision was compacted or lost before the last page was read
    */

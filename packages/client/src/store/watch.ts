@@ -98,9 +98,7 @@ class KeyWatch {
   }
 }
 
-/**
- * Returns a unique id for a key. Binary keys get a lone surrogate as a prefix, which no UTF-8 key can have.
- */
+/** Returns a unique id for a key. Binary keys get a lone surrogate in front, which no UTF-8 key can have. */
 function keyId({ key, keyBase64 }: KeyName): string {
   return keyBase64 === undefined ? key : `\ud800${keyBase64}`
 }

@@ -106,9 +106,7 @@ export class Cmap implements ConfigMap, WritableMap {
     await this.#requireSession('cmap_delete').delete(key)
   }
 
-  /**
-   * Corosync does not report changed values below a prefix of the statistics map. Track single keys instead.
-   */
+  /** Corosync reports no changed values below a prefix of the statistics map. Track single keys instead. */
   async track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking> {
     checkTracking(keys, handler)
     const { reloads } = this.#requireSession('cmap_track_add')

@@ -40,9 +40,7 @@ export interface CmapKey {
 }
 
 export interface CmapTracking {
-  /**
-   * Stops the tracking: cmap_track_delete(3). No change is reported afterwards. A second call does nothing.
-   */
+  /** Stops tracking: cmap_track_delete(3). No change is reported afterwards. A second call does nothing. */
   delete(): void
 }
 
@@ -72,9 +70,7 @@ export class CmapConnection extends CmapHandle {
     return new CmapConnection(await openHandle((error) => handlers.down?.(error), options))
   }
 
-  /**
-   * Returns a key's value with its type and length: cmap_get(3). If `type` is given, returns only the value.
-   */
+  /** Returns a key's value with its type and length: cmap_get(3). Given a `type`, returns only the value. */
   get(key: string): CmapValue
   get<Type extends CmapType>(key: string, type: Type): CmapValues[Type]
   get(key: string, type?: CmapType): CmapValue | CmapValues[CmapType] {
@@ -114,10 +110,7 @@ export class CmapConnection extends CmapHandle {
     this.#callWithKey('cmap_dec', key)
   }
 
-  /**
-   * Lists the keys that start with `prefix`, in the order of the map: cmap_iter_init(3), _next(3),
-   * _finalize(3).
-   */
+  /** Lists the keys starting with `prefix`, in the map's order: cmap_iter_init(3), _next(3), _finalize(3). */
   keys(prefix = ''): CmapKey[] {
     const iteratorOut = new BigUint64Array(1)
     this.#callWithKey('cmap_iter_init', prefix, iteratorOut)
@@ -149,8 +142,7 @@ export class CmapConnection extends CmapHandle {
    * A handler may call any method except `dispatch`, and may stop its own tracking. An error that it throws
    * becomes an uncaught exception and affects no other handler.
    *
-   * A reload of corosync.conf reports each key separately, between two changes of
-   * `config.reload_in_progress`.
+   * Reloading corosync.conf reports each key separately, between two changes of `config.reload_in_progress`.
    *
    * @param key name of the key or, with the flag `PREFIX`, the start of the names
    * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, the flags are unknown or select

@@ -76,9 +76,7 @@ export class ValueMemory {
   }
 }
 
-/**
- * A connection with methods that run on another thread, so that a hung daemon does not block the event loop.
- */
+/** A connection whose methods run on another thread, so that a hung daemon cannot block the event loop. */
 export abstract class CmapHandle extends Handle<Trackings> {
   readonly #isStats: boolean
 
@@ -130,9 +128,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return bits
   }
 
-  /**
-   * Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key.
-   */
+  /** Calls a libcmap function that takes a key after the handle. Known errors get a hint naming the key. */
   protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
     try {

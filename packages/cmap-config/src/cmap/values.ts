@@ -97,9 +97,7 @@ function floatCodec(TypedArray: typeof Float32Array | typeof Float64Array): Code
   }
 }
 
-/**
- * Like cmap_set_string(3), we send a string without a final NUL. The daemon adds one, which `decode` strips.
- */
+/** Like cmap_set_string(3), we omit a string's final NUL. The daemon adds one, which `decode` strips. */
 const stringCodec: Codec = {
   encode(value: string) {
     if (typeof value !== 'string') return undefined

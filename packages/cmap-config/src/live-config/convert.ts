@@ -2,8 +2,7 @@
 // converter, for both `liveConfig` and settings.
 //
 // A raw value can have several readings: '1' may mean the number 1, the boolean true, or the string itself.
-// We list the readings in order of preference, and choose the first one that the schema's shape (shape.ts)
-// allows.
+// We list the readings by preference, and choose the first one that the schema's shape (shape.ts) allows.
 
 import { isUtf8 } from 'node:buffer'
 import { durationForm, parseDuration, parseSize } from '@quorate/util'
@@ -57,9 +56,7 @@ function guessesDigits(raw: unknown, reading: unknown, depth: number): boolean {
   return !Number.isSafeInteger(raw) || (depth > 0 && typeof reading === 'string')
 }
 
-/**
- * Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds such a number.
- */
+/** Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds it. */
 function hasOversizedNumber(json: string): boolean {
   // Digits inside strings do not count. Escapes are removed first, so that `\"` cannot end a string.
   const withoutStrings = json.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '')
@@ -96,8 +93,7 @@ function listReadings(name: string, raw: unknown): unknown[] {
   const text = toText(raw)
   if (text === undefined) return []
 
-  // `echo` leaves a newline behind. An unrestricted string keeps it, because `text` comes before `trimmed`
-  // below.
+  // `echo` leaves a newline. An unrestricted string keeps it, because `text` comes before `trimmed` below.
   const trimmed = text.trim()
   const readings = [
     ...listNumbers(name, trimmed),

@@ -296,8 +296,7 @@ export class LiveConfig<T> implements AsyncDisposable {
   }
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
-    // A key that equals the prefix is reported separately, because its path, '', means the whole
-    // configuration.
+    // A key equal to the prefix is reported separately, because its path, '', means the whole configuration.
     const rawValues = new Map(this.#rawValues)
     const hasNamelessKey = rawValues.has('')
     rawValues.delete('')

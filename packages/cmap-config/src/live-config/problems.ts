@@ -44,9 +44,7 @@ export function reportNew(
   if (added.length > 0) queueMicrotask(() => report(added))
 }
 
-/**
- * Thrown by `liveConfig` if the schema rejects the whole configuration, or a key that has no valid default.
- */
+/** Thrown by `liveConfig` if the schema rejects the whole configuration, or a key without a valid default. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
   readonly problems: readonly ConfigProblem[]

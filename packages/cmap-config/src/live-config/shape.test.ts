@@ -123,9 +123,7 @@ test('an invalid value does not become an empty section', async () => {
   }
 })
 
-/**
- * A random schema. `draw` returns random valid keys at and below `path`, and the value that they stand for.
- */
+/** A random schema. `draw` returns random valid keys at and below `path`, and the value they stand for. */
 interface Model {
   readonly schema: z.ZodType
   draw(path: string): { readonly keys: Keys; readonly value: unknown }

@@ -105,9 +105,7 @@ export class Shape {
     return this.#schemas.flatMap(({ $ref }) => $ref ?? [])
   }
 
-  /**
-   * Whether the keys below this path form an object or an array; `null` if the schema names both or neither.
-   */
+  /** Whether keys below this path form an object or an array; `null` if the schema names both or neither. */
   get container(): 'object' | 'array' | null {
     const types = this.#schemas.flatMap(({ type }) => type)
     if (types.includes('object') === types.includes('array')) return null
@@ -258,10 +256,7 @@ interface ZodSchema {
   readonly _zod: { readonly def: { readonly type: string; readonly in?: ZodSchema } }
 }
 
-/**
- * Adds what JSON Schema cannot say about zod's schemas: that one takes a bigint, or comes from
- * `z.preprocess`.
- */
+/** Adds what JSON Schema cannot say of zod schemas: that one takes a bigint or comes from `z.preprocess`. */
 const zodOptions = {
   unrepresentable: 'any',
   override({ zodSchema, jsonSchema }: { zodSchema: ZodSchema; jsonSchema: object }): void {

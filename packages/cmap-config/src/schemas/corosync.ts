@@ -61,10 +61,7 @@ export interface Totem extends TotemBounds {
   readonly links: readonly TotemLink[]
 }
 
-/**
- * Settings in corosync.conf; `undefined` if Corosync's default applies. {@link totem} has the values in
- * force.
- */
+/** Settings in corosync.conf; `undefined` for Corosync's default. {@link totem} has the values in force. */
 export interface ConfiguredTotem extends TotemBounds {
   readonly clusterName: string | undefined
   readonly transport: string | undefined

@@ -116,9 +116,7 @@ function sectionReader<T>(
   }
 }
 
-/**
- * The result is typed `never` so that any reader can return it. It is discarded, because there is an issue.
- */
+/** The result is typed `never` so any reader can return it. It is discarded because there is an issue. */
 function recordIssue({ path, issues }: ReadContext, expected: string): never {
   issues.push({ message: `expected ${expected}`, path })
   return undefined as never

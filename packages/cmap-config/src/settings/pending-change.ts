@@ -50,8 +50,7 @@ export function decideChange(change: PendingChange, group: GroupSettings, ownNod
   if (!group.schema?.fields.has(property)) return 'unnecessary'
   if (isCurrent(change, group)) return 'unnecessary'
 
-  // Rule 4: a key found at startup may be arbitrarily old, so it applies only if the setting was never
-  // changed.
+  // Rule 4: a key found at startup may be of any age, so it applies only if the setting was never changed.
   const count = changeCountOf(group, property)
   if (source === 'start') return count === 0 ? 'submit' : 'ignored'
 
@@ -59,8 +58,7 @@ export function decideChange(change: PendingChange, group: GroupSettings, ownNod
   // something that the group has already seen, and it may override any earlier change.
   const isFresh = source === 'map' && attempt === 'first' && rejection === null
 
-  // The map cannot have missed a change that came from the map itself. Such a change names no operator in
-  // `by`.
+  // The map cannot have missed a change that came from itself. Such a change names no operator in `by`.
   const origin = group.records[property]?.origin
   const followsOwnChange = origin?.by === null && origin.node === ownNodeid
 

@@ -26,9 +26,7 @@ export interface CheckedChanges {
   readonly rejected: ReadonlyMap<string, string>
 }
 
-/**
- * Converts each new value to its setting's type, and then validates them together with the current values.
- */
+/** Converts each new value to its setting's type, and validates them together with the current values. */
 export function checkChanges(
   changes: readonly Change[],
   { schema, values }: CurrentSettings,

@@ -1,5 +1,4 @@
-// The warnings of a node whose map disagrees with the group. They name no values, because a map may hold
-// passwords.
+// Warnings of a node whose map disagrees with the group. They name no values, as a map may hold passwords.
 
 /** Explains why this node's map and the group do not agree, or that a reload has replaced a value. */
 export interface SettingsWarning {

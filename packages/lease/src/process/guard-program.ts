@@ -14,8 +14,7 @@
 // the child is being started. TARGET gets signal N directly from the parent. The guard may repeat only a
 // SIGKILL for it.
 //
-// MARK is the value of QUORATE_LEASE in the environment of the child, and of everything that the child
-// starts.
+// MARK is the value of QUORATE_LEASE in the environment of the child, and of everything that it starts.
 //
 // END is the time at which the guard kills all these processes, on the clock of process.hrtime.bigint().
 //

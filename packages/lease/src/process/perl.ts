@@ -44,10 +44,7 @@ sub read_variable {
   return $vsize && (!$startcode || $env_start != $env_end) ? undef : '';
 }`
 
-/**
- * Starts a program that does not keep this process alive. Throws some errors of fork(2), and emits the
- * others.
- */
+/** Starts a program that does not keep this process alive. Throws some fork(2) errors, and emits the rest. */
 export function startPerl(program: string): ChildProcess {
   const child = spawn('perl', ['-e', program], {
     // In its own session, it does not receive signals to the process group of its parent, such as Ctrl-C.

@@ -23,20 +23,14 @@ export interface Lease {
    */
   expiresAtNs(): bigint
 
-  /**
-   * Receives a promise that is fulfilled when the child has exited. The lease must not be given up before
-   * that.
-   */
+  /** Receives a promise that resolves when the child has exited. The lease must not be given up earlier. */
   waitUntil?(ended: Promise<unknown>): void
 }
 
 export interface LeasedOptions extends SpawnOptions {
   readonly lease: Lease
 
-  /**
-   * Milliseconds between SIGTERM and SIGKILL. At the latest, SIGKILL is sent shortly before the lease
-   * expires.
-   */
+  /** Milliseconds between SIGTERM and SIGKILL. At the latest, SIGKILL comes just before the lease expires. */
   readonly killAfterMs?: number
 
   /** `false` lets the child share the terminal of this process, and receive Ctrl-C. Default: true. */
@@ -71,9 +65,8 @@ const pollIntervalMs = 50
 const nsPerMs = 1_000_000
 
 /**
- * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is
- * killed before the lease expires, even if this process hangs. If this process exits, they are killed
- * immediately.
+ * Starts a command like `spawn` of `node:child_process`. The command, and everything that it started, is
+ * killed before the lease expires, even if this process hangs. If this process exits, they die immediately.
  *
  * When the lease's signal fires, all these processes receive SIGTERM, and later SIGKILL. `kill` of the
  * returned child also signals all of them. Processes of another user continue, and the child emits `error`
@@ -202,10 +195,7 @@ class LeasedProcess implements ProcessTree {
     this.#killTimer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timerMsMax)).unref()
   }
 
-  /**
-   * Signals the child and all that it has started. Returns whether the child or its group has received the
-   * signal.
-   */
+  /** Signals the child and all that it started. Returns whether the child or its group got the signal. */
   #kill(child: ChildProcess, signal: NodeJS.Signals | number): boolean {
     const { target } = this
 
@@ -242,8 +232,7 @@ function isLiveGroup(target: number): boolean {
     return false
   }
 
-  // kill(2) also succeeds for zombies. Their new parent may take long to read their exit codes, or never do
-  // it.
+  // kill(2) also succeeds for zombies. Their new parent may read their exit codes late, or never.
   return readdirSync('/proc').some((pid) => /^\d+$/.test(pid) && runsInGroup(pid, -target))
 }
 

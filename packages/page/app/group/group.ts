@@ -142,9 +142,7 @@ export function enterToken(token: string): void {
   tokenPrompt.value = null
 }
 
-/**
- * Uses and removes the token in an address that ends with `#token=…`, as printed by `quorate serve --dev`.
- */
+/** Uses and removes the token in an address ending in `#token=…`, as printed by `quorate serve --dev`. */
 function consumeAddressToken(): void {
   const token = /^#token=(.+)$/.exec(location.hash)?.[1]
   if (token === undefined) return

@@ -1,8 +1,7 @@
 // Hooks through which components run queries, submit commands and watch streams.
 //
 // A query stays up to date by means of a refresh key: an arbitrary value that makes the query run again
-// whenever it changes. The end of this file provides refresh keys that are driven by a stream or by the
-// clock.
+// whenever it changes. The end of this file provides refresh keys driven by a stream or by the clock.
 
 import { computed, signal } from '@preact/signals'
 import type { ServiceError } from '@quorate/client'
@@ -118,8 +117,7 @@ export interface Command extends CommandState {
   /**
    * Submits a command and returns whether it succeeded. A failure is reported through `error`.
    *
-   * @param success the notice to show on success, or a function that handles the result and returns the
-   * notice
+   * @param success the notice shown on success, or a function that handles the result and returns the notice
    * @param pinnedUrl URL of the only node that may receive the command
    */
   run<Result>(

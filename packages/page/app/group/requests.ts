@@ -165,8 +165,7 @@ export class Requests {
   }
 
   /**
-   * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops the
-   * watch.
+   * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops it.
    *
    * @param listener receives `isFirst` for the first item of each stream. Items may be lost between streams
    * @param silenceMs how long the stream may stay silent before it is reopened

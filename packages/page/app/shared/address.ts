@@ -35,9 +35,7 @@ export function linkToSubject(tab: string, name: string): string {
   return linkTo(tab, ...name.split('/'))
 }
 
-/**
- * Builds an address within the current tab. The segments select what appears next to the list, such as a job.
- */
+/** Builds an address in the current tab. The segments select what appears next to the list, such as a job. */
 export function linkInTab(...segments: readonly Segment[]): string {
   return linkTo(route.value[0] ?? '', ...segments)
 }

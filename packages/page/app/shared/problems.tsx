@@ -1,5 +1,4 @@
-// Displays the group's problems, each with links to its subjects: the nodes, jobs or settings that it
-// concerns.
+// Shows the group's problems, each with links to its subjects: the nodes, jobs or settings that it concerns.
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'

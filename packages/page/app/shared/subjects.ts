@@ -94,9 +94,7 @@ export function findEventSubjects(
   return groupWideEventKinds.includes(kind) ? [allNodes] : toNodeSubjects(reporter)
 }
 
-/**
- * The nodes' hints recommend shell commands. Where the page can do the same thing, it uses its own wording.
- */
+/** The nodes' hints recommend shell commands. Where the page can do the same, it uses its own wording. */
 export const shellHints: readonly { readonly shell: RegExp; readonly page: string }[] = [
   { shell: /output with "quorate job logs"/, page: 'output' },
   { shell: /with "quorate job history"/, page: 'in its history' },

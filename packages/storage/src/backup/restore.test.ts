@@ -308,8 +308,7 @@ test('a directory in use is also rejected on XFS, where the rename fails with EE
     syncBuiltinESMExports()
   }
 
-  // Replace the rename only when the first chunk is written. Before that, `restore` must rename another
-  // folder.
+  // Replace the rename only at the first chunk. Before that, `restore` must rename another folder.
   const outcome = await restoreWhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
   replaceRename(renameSync)
 

@@ -96,8 +96,7 @@ function fetchReply(
     redirect: 'manual',
   } as const
 
-  // Construct the request outside `fetch`, so that an invalid header throws instead of looking like a network
-  // failure.
+  // Build the request outside `fetch`, so an invalid header throws instead of looking like a network failure.
   const request = new Request(baseUrl + path, options)
   return fetch(request).then(
     ({ status, headers, body }) => ({

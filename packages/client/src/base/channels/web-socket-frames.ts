@@ -1,5 +1,4 @@
-// Encodes and parses WebSocket frames for a client that uses no extensions. Section numbers refer to RFC
-// 6455.
+// Encodes and parses WebSocket frames for a client without extensions. Section numbers refer to RFC 6455.
 //
 // A frame starts with two fixed bytes, which hold the flags, the opcode and a 7-bit length field. They are
 // followed by an extended length if the payload is long, a masking key if a client sent the frame, and the

@@ -39,10 +39,7 @@ const soldOut = fromNode(409, 'sold-out', 'unapplied')
 const expired = fromNode(409, 'command-expired', 'unapplied')
 const tooManyStreams = fromNode(429, 'too-many-streams')
 
-/**
- * Defaults to a plain call with one URL, by a client that has reached a node before and has fixed
- * credentials.
- */
+/** Defaults to a plain call with one URL, by a client with fixed credentials that has reached a node. */
 interface Scenario extends Partial<CallTerms> {
   readonly urls?: number
   readonly hasMetNode?: false

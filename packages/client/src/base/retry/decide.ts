@@ -18,10 +18,7 @@ import { isStalled, noStall, type Stall, type StallSign, updateStall } from './s
 export interface CallTerms {
   readonly policy: Policy
 
-  /**
-   * How the group recognizes the copies of a command: by the caller's key, by the client's number, or not at
-   * all.
-   */
+  /** How the group recognizes a command's copies: by the caller's key, the client's number, or not at all. */
   readonly idempotency: 'key' | 'number' | 'none'
 
   /** The normal deadline. */
@@ -203,9 +200,7 @@ function decideAfterRejection(
   }
 }
 
-/**
- * Returns the reply if a working node has served or rejected the call; `null` if the URL has failed (C3.4).
- */
+/** Returns the reply if a working node served or rejected the call; `null` if the URL failed (C3.4). */
 export function findNodeResponse({ reply, isFallback }: AttemptResult): NodeResponse | null {
   if (reply instanceof NoResponse || !isFromNode(reply) || isUnavailable(reply.status)) return null
 
@@ -328,9 +323,7 @@ function shouldGiveUp(state: RetryState, result: AttemptResult, nowMs: number): 
   return nowMs >= terms.untilMs
 }
 
-/**
- * Returns the response of another server, if it explains the failure better than `unavailable` does (C3.8).
- */
+/** Returns another server's response if it explains the failure better than `unavailable` does (C3.8). */
 function findForeignError({ foreignResponses }: RetryState, { client }: AttemptResult): NodeResponse | null {
   const [first] = foreignResponses.values()
   if (first === undefined) return null

@@ -67,10 +67,7 @@ export interface PreviousAttempt {
   /** The outcome of that attempt alone. */
   readonly outcome: Outcome
 
-  /**
-   * The rejection that the next request must correct, if the policy's reaction to it is `repeat` or
-   * `renumber`.
-   */
+  /** The rejection that the next request must correct, if the policy reacts with `repeat` or `renumber`. */
   readonly correction: Failure | null
 }
 

@@ -22,9 +22,7 @@ export type StallSign =
   | 'unrelated'
 
 export interface Stall {
-  /**
-   * `handshake` starts when a node that was waiting says `no-quorum`. A call allows for only one handshake.
-   */
+  /** `handshake` starts when a waiting node says `no-quorum`. A call allows for only one handshake. */
   readonly phase: 'detection' | 'handshake'
 
   /** The nodes that appear stalled, each with the end of its grace period. */

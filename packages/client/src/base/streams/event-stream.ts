@@ -113,8 +113,7 @@ export async function* follow(
     throwIfAborted(signal)
     throwIfAborted(nodes.closed)
 
-    // C5.6: the node and the connection are healthy. If the node denies the next request, that refreshes the
-    // token.
+    // C5.6: the node and connection are healthy. A denial of the next request refreshes the token.
     if (reason === 'reauthenticate') continue
 
     // C5.4: the stream is lost, so fail over.

@@ -29,9 +29,7 @@ export interface Live<Value> {
 
 /** The state of a live value at one moment. Do not modify it, because all subscribers share it. */
 export interface LiveSnapshot<Value> {
-  /**
-   * `undefined` until the first result has arrived, and while there is an `error`. For a feed, its last item.
-   */
+  /** `undefined` until the first result arrives, and while there is an `error`. For a feed, its last item. */
   readonly value: Value | undefined
 
   /**

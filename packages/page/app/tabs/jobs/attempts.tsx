@@ -55,9 +55,7 @@ function useOutput(run: number): OutputTail {
   return output
 }
 
-/**
- * Lists the attempts, newest first. The newest is expanded or, during a search, every attempt with a match.
- */
+/** Lists attempts, newest first. The newest is expanded or, during a search, every attempt with a match. */
 export function Attempts({ run: { id, attempts } }: { readonly run: RunDetails }): JSX.Element {
   const output = useOutput(id)
   const [search, setSearch] = useRetainedState(`output search ${id}`, '')

@@ -9,10 +9,7 @@ import { isoLocale } from '../../shared/format.ts'
 /** The text that the user typed into each edited field, by path. */
 export type FieldValues = Readonly<Record<string, string>>
 
-/**
- * The spec properties that belong to each kind of schedule. `hand` means that the job is only started
- * manually.
- */
+/** The spec properties of each kind of schedule. `hand` means that the job only starts manually. */
 const scheduleProperties = {
   every: ['every'],
   cron: ['cron', 'timeZone'],

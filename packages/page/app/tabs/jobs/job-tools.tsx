@@ -77,9 +77,7 @@ interface DueTimesProps {
   readonly spec: JobSpec
 }
 
-/**
- * Shows a job's next due times in the browser's time zone, and names that zone if the job uses another one.
- */
+/** Shows a job's next due times in the browser's time zone, and names that zone if the job uses another. */
 export function DueTimes({ times, spec: { cron, timeZone = 'UTC' } }: DueTimesProps): JSX.Element {
   return (
     <span class="times">

@@ -70,9 +70,7 @@ interface StateTag {
   readonly className: string
 }
 
-/**
- * A job can be in several states at the same time. It is `ok` if it has succeeded and no other state applies.
- */
+/** A job can be in several states at a time. It is `ok` if it has succeeded and no other state applies. */
 function listStateTags(job: JobInfo): StateTag[] {
   const tags: StateTag[] = []
   if (job.isBroken) tags.push({ text: 'failed', className: 'failed' })

@@ -89,10 +89,7 @@ export function describePlacement({ nodes, tag, user }: JobSpec): string {
   return description
 }
 
-/**
- * Describes how a job handles special cases, one sentence per option. Options that the spec does not set are
- * omitted.
- */
+/** Describes how a job handles special cases, one sentence per option. Unset options are omitted. */
 export function describeRules(spec: JobSpec): string[] {
   const rules = [
     spec.overlap && overlapRules[spec.overlap],

@@ -1,5 +1,4 @@
-// The list of runs and the details of a single run. A run is one execution of a job, and may take several
-// attempts.
+// The run list and the details of one run. A run is one execution of a job, and may take several attempts.
 
 import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'

@@ -24,9 +24,7 @@ interface Match {
   readonly end: number
 }
 
-/**
- * Sequences for window titles, links and character sets. Anser only handles those that start with `ESC [`.
- */
+/** Sequences for window titles, links and character sets. Anser only handles those starting with `ESC [`. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are what it looks for
 const unsupportedSequences = /\x1b\][^\x07\x1b\n]*(\x07|\x1b\\)?|\x1b[()].|\x1b[^[]|\x07/g
 

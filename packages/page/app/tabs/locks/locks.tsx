@@ -1,5 +1,4 @@
-// The Locks tab: the locks with their holders and queues. Its second list, the clients' sessions, is in
-// sessions.tsx.
+// The Locks tab: locks, their holders and queues. Its second list, client sessions, is in sessions.tsx.
 
 import type { LockInfo, RequestInfo } from '@quorate/client'
 import type { JSX } from 'preact'

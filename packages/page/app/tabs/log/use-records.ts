@@ -41,9 +41,7 @@ interface LiveRecords {
  * new object, which is how a request in flight can tell that its response no longer fits.
  */
 interface Cursor {
-  /**
-   * The `before` of the next request; `null` while a request is in flight, or if there are no older records.
-   */
+  /** The `before` of the next request; `null` while a request is in flight, or if no older records exist. */
   before: number | null
 }
 

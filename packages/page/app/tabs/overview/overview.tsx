@@ -1,5 +1,4 @@
-// The Overview tab: the group's problems, its nodes and their connections, a tile per service, and load
-// charts.
+// The Overview tab: the group's problems, its nodes and connections, a tile per service, and load charts.
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'

@@ -1,6 +1,5 @@
 // The tiles on the overview. Each shows a service's main numbers and links to its tab. The job service
-// reports its own totals, and all other numbers are table sizes from the machine's shape, which lists its
-// fields.
+// reports its own totals, and other numbers are table sizes from the machine's shape, which lists its fields.
 
 import type { JobTotals, MachineShape, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'

@@ -1,7 +1,6 @@
 // The Playground tab: buttons that inject faults, and the logs and events of the three nodes side by side.
 //
-// Unlike the other tabs, it talks to the playground's own server, so it keeps working while all nodes are
-// down.
+// Unlike the other tabs, it talks to the playground's own server, so it works even while all nodes are down.
 
 import { formatBytes } from '@quorate/client/internal'
 import type { JSX } from 'preact'
@@ -59,10 +58,7 @@ async function readError(response: Response): Promise<string> {
   return body.error.message
 }
 
-/**
- * Follows the playground's state, which is `null` until the first event and `lost` while the stream is
- * broken.
- */
+/** Follows the playground's state: `null` until the first event and `lost` while the stream is broken. */
 function usePlaygroundState() {
   const [state, setState] = useState<PlaygroundState | 'lost' | null>(null)
   const [prefersSlow, setIsSlow] = useState<boolean>()

@@ -101,10 +101,7 @@ interface SectionProps {
   onEdit(setting: Setting): void
 }
 
-/**
- * All settings in a section belong to the same scope and are equally advanced, so the first determines the
- * heading.
- */
+/** A section's settings share a scope and are equally advanced, so the first determines the heading. */
 function Section({ settings, onEdit }: SectionProps): JSX.Element | null {
   const [first] = settings
   if (first === undefined) return null

@@ -253,9 +253,7 @@ export function TimerList(view: ViewProps): JSX.Element {
   )
 }
 
-/**
- * The list may be this far out of date, so an effect that fell due within this time may have started since.
- */
+/** The list may be this far out of date, so an effect that fell due in this time may have started since. */
 const listAgeMs = 4_000
 
 function renderProgress({ node, dueMs, attempt }: EffectInfo): ComponentChild {
