@@ -1,6 +1,5 @@
 // A configuration store with compare-and-set. Every write gives its key a new revision. A command with
-// `ifRevision` succeeds only if the key still has that revision, where 0 stands for a key that does not
-// exist.
+// `ifRevision` succeeds only if the key still has that revision, where 0 stands for a missing key.
 
 import { defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'

@@ -117,8 +117,7 @@ test('on three daemons, it keeps working through a SIGKILL and a partition', asy
   const restarted = start(one)
   await waitForGreeting(one, 'Welcome')
 
-  // Another process on node 3 holds the lock, so the other nodes get it only when that host's sessions
-  // expire.
+  // Another process on node 3 holds the lock, so other nodes get it only when that host's sessions expire.
   await using locks = new LockClient({ urls: [`unix:${three.path(socket)}`], deadlineMs: hangLimitMs })
   const held = await locks.acquire('report')
 

@@ -1,6 +1,5 @@
-// Version 2 of the IP address allocator, in which a pool can have several ranges. The group keeps running
-// v1.ts until every node has this build, and then calls `migrate`, so the reducers here only ever see the new
-// state.
+// Version 2 of the IP address allocator, where a pool can have several ranges. The group keeps running v1.ts
+// until every node has this build, and then calls `migrate`, so these reducers see only the new state.
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'

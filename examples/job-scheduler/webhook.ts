@@ -1,5 +1,4 @@
-// The handler of the scheduler's `run` effect. Unlike a reducer, it runs on one node only, and may perform
-// I/O.
+// Handles the scheduler's `run` effect. Unlike a reducer, it runs on only one node and may perform I/O.
 
 import type { EffectAttempt } from '@quorate/core'
 import type { Run } from './machine.ts'

@@ -1,7 +1,6 @@
 // A service that sells seats. A user first *holds* a seat, and then has ten minutes to buy it. Buying starts
 // an effect that charges the user through a payment provider, and the seat is sold if the payment succeeds.
-// Users authenticate with a JWT from a separate login service, so they do not need one of the group's own
-// tokens.
+// Users authenticate with a JWT from a separate login service, so they need none of the group's own tokens.
 
 import { type Caller, defineMachine, type EffectOutcome, Rejection, Table } from '@quorate/core'
 import { defineService, query, type User } from '@quorate/server'

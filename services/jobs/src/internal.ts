@@ -1,5 +1,4 @@
-// The `@quorate/jobs/internal` entry point, which is for Quorate's own packages and may change in any
-// release.
+// The `@quorate/jobs/internal` entry point is for Quorate's own packages, and may change in any release.
 
 export type { StartedAttempt } from './machine/attempts.ts'
 export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'

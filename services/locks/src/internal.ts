@@ -1,5 +1,4 @@
-// The entry point `@quorate/locks/internal`, which is only for Quorate's own packages. Any release may change
-// it.
+// The entry point `@quorate/locks/internal` is only for Quorate's own packages. Any release may change it.
 
 export type { LockReplica } from './machine/machine.ts'
 export { lockName } from './machine/names.ts'

@@ -61,9 +61,7 @@ const lengthPrefixBytes = 4
 const signalMask = 0x7f
 const exitCodeShift = 8
 
-/**
- * The time at which a run must be killed: just before its lease expires, or at the end of its grace period.
- */
+/** When a run must be killed: just before its lease expires, or at the end of its grace period. */
 class Deadline {
   readonly #lease: LaunchOptions['lease']
   #graceEndNs = neverNs

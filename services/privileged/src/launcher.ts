@@ -72,9 +72,7 @@ class OwnLauncher implements Launcher {
   }
 }
 
-/**
- * Runs commands as the user of this process. The launcher is spawned when the first command needs it.
- */
+/** Runs commands as the user of this process. The launcher is spawned when the first command needs it. */
 export const ownLauncher: Launcher = new OwnLauncher()
 
 export interface PrivilegedOptions {
@@ -89,8 +87,7 @@ const reconnectDelayMs = 1_000
 
 /**
  * Runs commands through the privileged process. While that process is unreachable, `users` is empty and no
- * commands run. The connection is never closed, but it keeps this process alive only while commands are
- * running.
+ * commands run. The connection is never closed, but it keeps this process alive only while commands run.
  */
 export class PrivilegedLauncher implements Launcher {
   users: readonly string[] = []

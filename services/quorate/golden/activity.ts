@@ -22,9 +22,7 @@ const caller = { name: 'ann', hasShare: false }
  */
 const transientTables = ['locks.ended']
 
-/**
- * Exercises all services, using names that start with `prefix`. One job keeps running until `signal` fires.
- */
+/** Exercises all services, using names starting with `prefix`. One job keeps running until `signal` fires. */
 export async function exerciseServices(group: Group, prefix: string, signal: AbortSignal): Promise<void> {
   await exerciseStore(group, prefix)
   await exerciseLocks(group, prefix)

@@ -26,10 +26,7 @@ export async function recordLearner(transport: Transport) {
   return { lines, replica, finish }
 }
 
-/**
- * Replays recorded events to a new learner, and returns the state that it reaches. Anything it sends is
- * dropped.
- */
+/** Replays recorded events to a new learner, and returns its final state. Anything it sends is dropped. */
 export async function playToLearner(lines: readonly string[]): Promise<StateSummary> {
   const events = lines.map(parseEvent)
 

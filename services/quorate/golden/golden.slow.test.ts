@@ -1,5 +1,4 @@
-// This version must understand what each released version has stored and sent
-// (docs/operations/compatibility.md).
+// This version must understand what each release has stored and sent (docs/operations/compatibility.md).
 
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'

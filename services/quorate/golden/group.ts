@@ -19,9 +19,7 @@ export const learnerNodeid = 4
 /** Access token of the operator `ann`. It is only valid in the golden files. */
 export const token = 'golden'
 
-/**
- * Identifies a state. Versions that can share a group must compute the same digest at the same index (R13.1).
- */
+/** Identifies a state. Versions that can share a group must compute the same digest at each index (R13.1). */
 export interface StateSummary {
   readonly index: number
   readonly digest: number

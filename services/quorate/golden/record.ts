@@ -22,9 +22,7 @@ import { exerciseServices, findUnrecorded } from './activity.ts'
 import { recordLearner } from './exchange.ts'
 import { learnerNodeid, openGroup, summarize, summarizeStorage, token, voters } from './group.ts'
 
-/**
- * Exercises all services before and after a learner joins. Returns the learner's events and its final state.
- */
+/** Exercises all services before and after a learner joins. Returns the learner's events and final state. */
 async function runGroup(dataDirectories: string, backupFile: string) {
   await using group = await openGroup(dataDirectories)
   const { network, nodes, store } = group

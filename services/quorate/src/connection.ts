@@ -1,5 +1,4 @@
-// Connects CLI commands to the nodes of `quorate serve`, using the helpers that the CLIs of all services
-// share.
+// Connects CLI commands to the nodes of `quorate serve`, using the helpers that all service CLIs share.
 
 import type { ClientOptions, Permissions } from '@quorate/client'
 import { type AnyCommand, CliError, type Io } from '@quorate/server/internal/command-line'

@@ -12,9 +12,7 @@ export const timeouts = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
 
 export type Nodes = DevGroup<Services>
 
-/**
- * Access token of an operator. It is only required for jobs that run a shell command or send an HTTP request.
- */
+/** An operator's token. It is only required for jobs that run a shell command or send an HTTP request. */
 export const token = 'secret'
 
 export async function openNodes(options: Pick<DevOptions, 'optionsOf'> = {}): Promise<Nodes> {

@@ -28,8 +28,7 @@ const readyId = 0
  * Starts the daemons and their nodes.
  *
  * @param firstPort the port of node 1, which those of the other nodes follow, or 0 for any free ports
- * @throws {Error} if no cluster can be started here, or a port is in use. Nothing is left running in that
- * case
+ * @throws {Error} if no cluster can be started here, or a port is in use. Nothing is then left running
  */
 export async function openCorosyncStage(firstPort: number, playgroundUrl = ''): Promise<Stage> {
   const cluster = await CorosyncCluster.start({ nodes: nodeids.length })

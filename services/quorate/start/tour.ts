@@ -1,9 +1,8 @@
 // The playground's guided tour, which `npm start -- --once` prints. Each step acts on the nodes, waits for
 // the effect, and returns its outcome: a short explanation for the visitor.
 //
-// Visitors may cause faults between the steps, so each step first restores the state that it needs. An
-// outcome stays on the page while the sample load continues, so it must not mention a current index or
-// digest.
+// Visitors may cause faults between steps, so each step first restores the state it needs. An outcome stays
+// on the page while the sample load runs, so it must not mention a current index or digest.
 
 import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'
@@ -32,8 +31,7 @@ async function writeKey(playground: Playground): Promise<string> {
     ({ index, input }) => index > appliedBefore && JSON.stringify(input).includes('greeting'),
   )
 
-  // The write may share its log entry with another command, which the entry then shows instead. If so, try
-  // again.
+  // The write may share its log entry with another command, which the entry then shows. If so, try again.
   if (written === undefined) return writeKey(playground)
 
   await playground.until('all nodes have committed the write', (reports) =>

@@ -19,9 +19,7 @@ export const seededFaults = {
     }
   },
 
-  /**
-   * Progress notifications overtake events. Delaying the wake-up is legal, and only serves to expose the bug.
-   */
+  /** Progress notifications overtake events. Delaying the wake-up is legal, and only exposes the bug. */
   'early-progress'(): void {
     Watches.prototype.open = function (options) {
       const watch = open.call(this, { ...options, wake: () => void setTimeout(options.wake, 1) })

@@ -120,8 +120,7 @@ function startEffect(
   const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid }
   ctx.start(effectKey(run), effect, input)
 
-  // The original deadline still applies after a wait for the lock, or if the attempt was lost before it
-  // started.
+  // The original deadline applies after a wait for the lock, or if the attempt was lost before it started.
   const giveUpAt = run.giveUpAt ?? ctx.now + policyOf(spec).startWithinMs
   const message = describeWait(effect, spec, run)
   saveRun(state, { ...run, status: 'waiting', nextAttemptMs: null, giveUpAt, message })

@@ -93,8 +93,7 @@ function createCause(state: Draft, job: Job, event: EventDetails): JobCause {
 
 /**
  * Sets a single timer that starts the jobs one after another. A timer per job could exceed the machine's
- * limit, because thousands of jobs can fail together after an outage, and each of them can have many
- * dependents.
+ * limit, because thousands of jobs can fail together after an outage, and each can have many dependents.
  */
 export function scheduleDependents(ctx: Context, input: StartAfter): void {
   if (input.jobs.length === 0) return

@@ -37,8 +37,7 @@ test('while a run waits for a draining node, later runs still trigger dependent 
 
   jobs.stage.setDraining(3, true)
 
-  // The first round lacks node 3's result, so `b` does not start. The second leaves node 3 out, and starts
-  // `b`.
+  // The first round lacks node 3's result, so `b` does not start. The second omits node 3, and starts `b`.
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2, 3], 0])
   equal([runOnHealthy(jobs), jobs.history('b').length], [[1, 2], 1])
 })

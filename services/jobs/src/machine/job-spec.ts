@@ -74,9 +74,7 @@ export function isDeeperThan(value: unknown, levels: number): boolean {
   return Object.values(value).some((child) => isDeeperThan(child, levels - 1))
 }
 
-/**
- * Returns whether a value contains a number that was probably rounded during parsing, such as a 64-bit id.
- */
+/** Returns whether a value contains a number probably rounded during parsing, such as a 64-bit id. */
 function hasHugeNumber(value: unknown): boolean {
   if (typeof value === 'number') return Number.isNaN(value) || Math.abs(value) > Number.MAX_SAFE_INTEGER
   if (typeof value !== 'object' || value === null) return false
@@ -84,10 +82,7 @@ function hasHugeNumber(value: unknown): boolean {
   return Object.values(value).some(hasHugeNumber)
 }
 
-/**
- * Returns whether plain JSON would lose part of a value, such as a bigint or a Map that arrived as typed
- * JSON.
- */
+/** Returns whether plain JSON would lose part of a value, such as a bigint or a Map sent as typed JSON. */
 function isLostInJson(value: unknown): boolean {
   if (typeof value === 'bigint') return true
   if (typeof value !== 'object' || value === null) return false
@@ -151,9 +146,7 @@ const request = z
   )
   .meta({ title: 'JobRequest', description: 'An HTTP request. It succeeds with a status from 200 to 299' })
 
-/**
- * Returns whether a job needs a system user, either to run its command or to read its request's secrets.
- */
+/** Returns whether a job needs a system user, to run its command or read its request's secrets. */
 export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
   command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
@@ -394,9 +387,7 @@ function* findTimingProblems(spec: JobFields): Iterable<string> {
   }
 }
 
-/**
- * Cron times are sampled in UTC from a fixed date, so that neither today's date nor daylight saving matters.
- */
+/** Cron times are sampled in UTC from a fixed date, so neither today's date nor daylight saving matters. */
 const cronSample = { after: Date.UTC(2026, 0), max: 25 }
 
 /** Returns a sample of the intervals between a job's due times, which is empty if the job does not repeat. */

@@ -106,8 +106,7 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
     reject('invalid', `A job can have at most ${levelsMax} nested levels`)
   }
 
-  // The round trip removes values that the log can hold but JSON cannot, which clients would be unable to
-  // read.
+  // The round trip removes values that the log can hold but JSON cannot, which clients could not read.
   const json = JSON.stringify(input.spec)
   const spec = JSON.parse(json) as JobSpec
   if (oldJob !== undefined && json === JSON.stringify(oldJob.spec)) {
@@ -131,10 +130,7 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
   return { revision, created: oldJob === undefined, changed: true }
 }
 
-/**
- * Stores a validated spec under a new revision, updates the usage counters, and reschedules the job if
- * necessary.
- */
+/** Stores a validated spec under a new revision, updates the usage counters, and may reschedule the job. */
 function storeJob(state: Draft, ctx: Context, input: PutInput, oldJob: Job | undefined): Job {
   const { name, spec, by } = input
   state.specBytes += estimateSpecBytes(spec) - estimateSpecBytes(oldJob?.spec)
@@ -281,9 +277,7 @@ export function checkSpec(state: ReadonlyJobsState, name: string, spec: JobSpec)
   }
 }
 
-/**
- * Rejects a change that does not fit into a quota. A change that adds nothing passes even an exceeded quota.
- */
+/** Rejects a change that does not fit a quota. A change that adds nothing passes even an exceeded quota. */
 function checkQuotas(state: Draft, input: PutInput, ctx: Context): void {
   for (const { setting, growth, room } of measureChange(state, input, ctx)) {
     if (growth > Math.max(0, room)) {
@@ -349,9 +343,7 @@ function accountOf({ by, hasShare }: StartInput): string | null {
   return hasShare === true ? truncateClientName(by) : null
 }
 
-/**
- * Makes a client's name safe to store, because a command in the log may have bypassed the HTTP API's checks.
- */
+/** Makes a client's name safe to store, because a command in the log can bypass the HTTP API's checks. */
 export function truncateClientName(name: string): string {
   return `${name}`.slice(0, clientNameLengthMax)
 }

@@ -55,9 +55,7 @@ export interface ReportInput {
    */
   readonly begun: readonly StartedAttempt[]
 
-  /**
-   * New output from running attempts. `omitted` counts the characters that are missing just before `text`.
-   */
+  /** New output from running attempts. `omitted` counts the characters missing just before `text`. */
   readonly output: readonly {
     readonly run: number
     readonly token: number

@@ -36,9 +36,7 @@ export function outputOf(
   return text.slice(Math.max(0, from - output.start))
 }
 
-/**
- * Returns up to `lengthMax` characters from the end of a run's output, as whole lines if at least one fits.
- */
+/** Returns up to `lengthMax` characters from the end of a run's output, as whole lines if any fit. */
 export function readLastLines(
   state: Pick<ReadonlyJobsState, 'outputs'>,
   run: Run,

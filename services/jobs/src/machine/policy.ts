@@ -21,10 +21,7 @@ const onTimeMs = minuteMs
 /** A run that has this many `losses` is not started again, because it may have caused them. */
 const lossesMax = 5
 
-/**
- * Default `retries` for an alert. With the default `retryAfter`, the last retry comes after more than two
- * hours.
- */
+/** An alert's default `retries`. With the default `retryAfter`, the last retry comes after over two hours. */
 const alertRetries = 10
 
 const retriesMax = 100
@@ -142,8 +139,7 @@ export function decideDueTime(job: Job, dueTime: DueTime): DueDecision {
     return { untilMs: null, ending: { status: 'missed', message: 'It was due before its schedule was set' } }
   }
 
-  // Without the second condition, a frequent job would get a run for every due time in an outage's last
-  // minute.
+  // Without the second condition, a frequent job would run for each due time in an outage's last minute.
   const isMissed = isLate(dueMs, nowMs) || nextMs <= nowMs
   if (!isMissed) return { untilMs: null, ending: null }
 
@@ -206,9 +202,7 @@ export function isLastTime(
   return Number.isFinite(expiresMs)
 }
 
-/**
- * Decides what happens to a run that is due while the job has as many open runs as its `concurrency` allows.
- */
+/** Decides what happens to a run due while the job has as many open runs as its `concurrency` allows. */
 export function decideWhenBusy(
   { overlap, missed }: Policy,
   run: Pick<Run, 'dueMs' | 'cause'>,

@@ -89,10 +89,7 @@ function simulate(seed: number, afterStep: (jobs: Jobs, step: number) => void): 
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
 
-/**
- * Checks that the counts are right, that runs overlap only if the job allows it, and that no open run is
- * stuck.
- */
+/** Checks that the counts are right, that runs overlap only if allowed, and that no open run is stuck. */
 function assertInvariants(simulation: Jobs, when: string): void {
   const { stage } = simulation
   const { jobs, openRuns, specBytes } = stage.state

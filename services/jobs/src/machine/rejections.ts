@@ -1,5 +1,4 @@
-// The codes with which the machine rejects a command. Their doc comments are published in the error
-// reference.
+// The machine's rejection codes. Their doc comments are published in the error reference.
 
 import { Rejection } from '@quorate/core'
 
@@ -23,9 +22,7 @@ export const rejections = [
 
 export type RejectionCode = (typeof rejections)[number]
 
-/**
- * Rejects the current command. Equivalent to `throw ctx.rejection(…)`, for code that has no `ctx` at hand.
- */
+/** Rejects the current command. Same as `throw ctx.rejection(…)`, for code that has no `ctx` at hand. */
 export function reject(code: RejectionCode, message: string, data?: unknown): never {
   throw new Rejection(code, message, data)
 }

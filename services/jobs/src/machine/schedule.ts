@@ -14,10 +14,7 @@ const hourMs = 3_600_000
 /** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
 const clockErrorMsMax = 3 * hourMs
 
-/**
- * Compares schedules by meaning, because rewriting `1h` as `60m` must not restart an interval or repeat a
- * run.
- */
+/** Compares schedules by meaning: rewriting `1h` as `60m` must not restart an interval or repeat a run. */
 export function isSameSchedule(a: JobSpec, b: JobSpec): boolean {
   return normalizeSchedule(a) === normalizeSchedule(b)
 }
@@ -109,9 +106,7 @@ function lastCoveredTime(dueMs: number, untilMs: number | null, everyMs: number 
   return untilMs - ((untilMs - dueMs) % everyMs)
 }
 
-/**
- * Timer handler: starts the first of the jobs that follow an event, and sets the timer again for the rest.
- */
+/** Timer handler: starts the first of the jobs that follow an event, and resets the timer for the rest. */
 export function startNextDependent(state: Draft, { jobs, cause }: StartAfter, ctx: Context): void {
   const [name = '', ...remainingJobs] = jobs
   scheduleDependents(ctx, { jobs: remainingJobs, cause })

@@ -45,8 +45,7 @@ export const settings = z.object({
     'Characters of the output of all runs together. The oldest output is dropped',
   ),
 
-  // Each client's share, which leaves room for other clients. The group's memory caps the defaults
-  // (shares.ts).
+  // Each client's share, which leaves room for others. The group's memory caps the defaults (shares.ts).
   jobsPerClientMax: advancedLimit(5_000, 'Jobs of one client'),
   specBytesPerClientMax: advancedLimit(
     16 * mebi,

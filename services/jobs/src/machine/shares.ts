@@ -1,6 +1,5 @@
 // Keeps one client from using up the service. A client's share is the amount of each resource that it may
-// use, and its account tracks how much it does use. A client that is not limited to a share has no account
-// (`null`).
+// use, and its account tracks how much it does use. A client without a share has no account (`null`).
 //
 // A job is charged to the client that last put it. A run is charged to the client that started it manually,
 // or else to its job's account.

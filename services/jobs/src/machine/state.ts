@@ -135,9 +135,7 @@ export interface Run {
   /** The reason why the run is waiting, was skipped or failed. May be empty. */
   readonly message: string
 
-  /**
-   * Node that the run is bound to if its job has `nodes: every`, and `null` otherwise.
-   */
+  /** Node that the run is bound to if its job has `nodes: every`, and `null` otherwise. */
   readonly target: number | null
 
   /** Node of the current or last attempt. Before the first, the same as `target`. */
@@ -155,10 +153,7 @@ export interface Run {
   /** Number of attempts that have failed. */
   readonly failures: number
 
-  /**
-   * Number of attempts that started and then lost their node, application or lock. `failures` excludes
-   * them.
-   */
+  /** Number of started attempts that lost their node, application or lock. `failures` excludes them. */
   readonly losses: number
 
   /** When the next attempt starts; `null` unless the run is waiting out a delay. */
@@ -185,9 +180,7 @@ export interface Run {
    */
   readonly stopAs: RunStatus | null
 
-  /**
-   * Whether its job was deleted. If so, the run does not count toward a new job with the same name.
-   */
+  /** Whether its job was deleted. If so, the run does not count toward a new job with the same name. */
   readonly isJobDeleted: boolean
 
   /** Positions in the output, in UTF-16 code units. Everything before `start` was dropped. */
@@ -241,9 +234,7 @@ export interface AttemptResult {
   /** Number of characters that are missing just before `output`. */
   readonly omitted?: number
 
-  /**
-   * Set if the attempt did not start because its lock is busy. Names the node that should wait for the lock.
-   */
+  /** Set if the attempt did not start because its lock is busy. Names the node that should wait for it. */
   readonly awaitsLockOn?: number
 }
 
@@ -288,9 +279,7 @@ export function isQueued({ endedMs, attempt, nextAttemptMs }: Run): boolean {
   return endedMs === null && attempt === 0 && nextAttemptMs === null
 }
 
-/**
- * Returns whether two runs could end up on the same node, which they can unless they have different targets.
- */
+/** Returns whether two runs could end up on the same node, which they can unless their targets differ. */
 export function canShareNode(a: Pick<Run, 'target'>, b: Pick<Run, 'target'>): boolean {
   return a.target === b.target || a.target === null || b.target === null
 }

@@ -24,9 +24,7 @@ export interface Application {
   /** Asks the application to stop a run and report the outcome. */
   stop(run: number): void
 
-  /**
-   * Asks the application to reconnect, preferably to another node. Until then, it gets no further runs.
-   */
+  /** Asks the application to reconnect, preferably to another node. Until then, it gets no further runs. */
   reconnect(): void
 }
 
@@ -112,10 +110,7 @@ export class Applications {
     for (const application of [...this.#connected]) this.#evict(application)
   }
 
-  /**
-   * Returns the reason why there is no room for an application with these handlers, or `null` if it can
-   * connect.
-   */
+  /** Returns why there is no room for an application with these handlers, or `null` if it can connect. */
   findObstacle(identity: Identity, handlers: readonly string[]): string | null {
     const clientHandlers = [...this.#connected]
       .filter((application) => application.client === identity.name)
@@ -267,10 +262,7 @@ class ApplicationRun {
     this.renew()
   }
 
-  /**
-   * Reports the start to the group, unless that was already done. Resolves to false if the attempt must not
-   * start.
-   */
+  /** Reports the start to the group, unless already done. Resolves to false if the attempt must not start. */
   start(): Promise<boolean> {
     if (this.#started !== null) return this.#started
 

@@ -1,5 +1,4 @@
-// The context that the runner passes to the code that performs an attempt, be it a command, request or
-// handler.
+// The context that the runner passes to the code performing an attempt, be it a command, request or handler.
 
 import type { DescribedCause, JobSpec } from '@quorate/client'
 import type { HeldLease } from '@quorate/lease'
@@ -19,9 +18,7 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   /** All work on the attempt must have stopped by the time this lease expires. */
   readonly lease: HeldLease
 
-  /**
-   * Declares that a process that we cannot kill may work for another `ms` milliseconds. See `EffectLease`.
-   */
+  /** Declares that a process we cannot kill may work for another `ms` milliseconds. See `EffectLease`. */
   lend(ms: number): void
 
   readonly output: AttemptOutput
@@ -34,9 +31,7 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   begin(): Promise<void>
 }
 
-/**
- * Returns the result for an interrupted attempt. If it had started, `whenLost` decides whether it is retried.
- */
+/** Returns an interrupted attempt's result. If it had started, `whenLost` decides whether it is retried. */
 export function lostResult(message: string): AttemptResult {
   return { ok: false, exitCode: null, message, isLost: true }
 }

@@ -47,10 +47,7 @@ export async function runCommand(attempt: RunAttempt, launcher: Launcher): Promi
   return { ok: false, exitCode: code, message }
 }
 
-/**
- * Commands inherit only a few of this process's variables, because the rest may contain the service's
- * secrets.
- */
+/** Commands inherit only a few of this process's variables, because others may hold the service's secrets. */
 function inheritedVariables(): Variables {
   const { PATH = defaultPath, LANG, TZ } = process.env
 
@@ -89,10 +86,7 @@ function causeVariables(cause: DescribedCause): Variables {
   }
 }
 
-/**
- * Returns a command line prefix that applies a job's limits. Paths are absolute, because the job can change
- * PATH.
- */
+/** Returns a command prefix that applies a job's limits. Paths are absolute, because jobs can change PATH. */
 function limitsPrefix({ limits = {} }: JobSpec): string[] {
   const { cpu, memoryMb, nice } = limits
 

@@ -1,6 +1,5 @@
 // Decides which jobs this node may run. Any user that Corosync admits can write jobs to the log, so the node
-// trusts only its own options. It advertises what they permit as labels, and checks each job again on
-// arrival.
+// trusts only its own options. It advertises what they permit as labels, and rechecks each job on arrival.
 
 import type { JobSpec } from '@quorate/client'
 import { z } from 'zod'

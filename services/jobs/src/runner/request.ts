@@ -1,5 +1,4 @@
-// Sends a job's HTTP request. We use `node:http` because `fetch` gives up after five minutes without a
-// response.
+// Sends a job's HTTP request. We use `node:http` because `fetch` gives up after five minutes of silence.
 
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
@@ -14,9 +13,8 @@ import type { RunAttempt } from './attempt.ts'
 import { readSecret, readSecrets } from './secrets.ts'
 
 /**
- * Sends an attempt's request, and writes the response body to its output. Success requires both a 2xx status
- * and a complete body, because many servers send the status first and abandon their work if the client hangs
- * up.
+ * Sends an attempt's request, and writes the response body to its output. Success requires a 2xx status and a
+ * complete body, because many servers send the status first and abandon the work on a disconnect.
  */
 export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Promise<AttemptResult> {
   const spec = attempt.spec.request as JobRequest
@@ -94,9 +92,7 @@ function openRequest(url: string, options: http.RequestOptions): ClientRequest {
   return https.request(url, tlsOptions)
 }
 
-/**
- * Rejects when the connection closes, which is the only event if the server responds with a protocol upgrade.
- */
+/** Rejects when the connection closes, the only event if the server responds with a protocol upgrade. */
 async function throwOnClose(request: ClientRequest): Promise<never> {
   await once(request, 'close')
   throw new Error('The server sent no valid response')

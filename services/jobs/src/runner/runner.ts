@@ -47,9 +47,7 @@ const defaultConcurrency = 200
 
 const defaultTimeout = '1d'
 
-/**
- * Requests have a shorter default, because it is common for a server to accept a request and never respond.
- */
+/** Requests have a shorter default, because servers often accept a request and never respond. */
 const defaultRequestTimeout = '5m'
 
 /**
@@ -58,9 +56,7 @@ const defaultRequestTimeout = '5m'
  */
 const lockWaitsMax = 500
 
-/**
- * Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers.
- */
+/** Runs jobs on this node until the replica closes. Returns the interface for applications with handlers. */
 export function runJobs(replica: JobsReplica, options: RunnerOptions = {}): Applications {
   const runner = new Runner(replica, options)
 
@@ -135,8 +131,7 @@ class Runner {
       try {
         lock = await this.#locks.tryAcquire(input, signal)
       } catch (error) {
-        // Only a rejection fails the run. Any other error means an outage, after which the run can start
-        // again.
+        // Only a rejection fails the run. Any other error means an outage, after which the run can restart.
         if (error instanceof Rejection) throw error
         return lostResult((error as Error).message)
       }
@@ -161,8 +156,7 @@ class Runner {
       const result = await this.#performWithTimeout(context, lock)
       output.end()
 
-      // The remaining output normally travels with the result, but the group ignores a stopped attempt's
-      // result.
+      // Remaining output normally travels with the result, but the group ignores a stopped attempt's result.
       if (signal.aborted) await this.#reports.flush(output)
       const { text, omitted } = await this.#reports.close(output)
       return { ...result, output: text, omitted }
@@ -182,16 +176,14 @@ class Runner {
       const result = await this.#perform({ ...attempt, lease }).catch(errorResult)
       if (!lease.signal.aborted) return result
 
-      // An attempt that no application started counts as lost rather than timed out, so the run can still
-      // start.
+      // An attempt that no application started counts as lost, not timed out, so the run can still start.
       if (result.isLost === true) return result
 
       // The timeout counts only if it is what ended the lease, not if it fired while the command was exiting.
       const isTimeout = lease.signal.reason === timeoutError
 
       // An attempt that lost its lock counts as lost even with exit code 0, which many commands return after
-      // SIGTERM. If it was `attempt.lease` that ended, for example after a stop, the group ignores this
-      // result.
+      // SIGTERM. If it was `attempt.lease` that ended, as after a stop, the group ignores this result.
       return { ...result, ok: false, message: lease.signal.reason.message, isTimeout, isLost: !isTimeout }
     } finally {
       clearTimeout(timer)

@@ -1,5 +1,4 @@
-// Converts stored jobs to the form that clients see, which adds derived data such as due times and recent
-// runs.
+// Converts stored jobs to the form clients see, which adds derived data such as due times and recent runs.
 
 import type { JobDetails, JobInfo, JobSpec } from '@quorate/client'
 import { findMissingCause } from '../machine/dependents.ts'

@@ -52,9 +52,7 @@ function countUnpausedJobs({ state }: JobsNode, flag: 'isBroken' | 'isOverdue'):
   return count
 }
 
-/**
- * Adds /metrics/jobs. Series that name a job are kept out of /metrics, because that route requires no token.
- */
+/** Adds /metrics/jobs. Series that name a job stay out of /metrics, because that route requires no token. */
 export function addJobMetricsRoute(app: Routes, node: JobsNode): void {
   app.get(
     '/metrics/jobs',

@@ -58,9 +58,7 @@ function computeCronTimes({ spec }: Job, afterMs: number): readonly number[] {
   return nextCronTimes(cron, { timeZone, after: afterMs, max: cronBatchSize })
 }
 
-/**
- * Merges the due times of the selected jobs in order, and returns the first `limit` of them up to `untilMs`.
- */
+/** Merges the selected jobs' due times in order, and returns the first `limit` of them up to `untilMs`. */
 export function nextTimes(replica: JobsReplica, state: ReadonlyJobsState, query: NextTimesQuery): NextTime[] {
   const { untilMs, limit } = query
   const cursors = openCursors(replica, state, query)
@@ -79,9 +77,7 @@ export function nextTimes(replica: JobsReplica, state: ReadonlyJobsState, query:
   return merged
 }
 
-/**
- * Returns cursors for the `limit` jobs that are due first, in order. No other job can appear in the result.
- */
+/** Returns cursors for the `limit` jobs due first, in order. No other job can appear in the result. */
 function openCursors(replica: JobsReplica, { jobs }: ReadonlyJobsState, query: NextTimesQuery): Cursor[] {
   const timerPrefix = dueTimer('')
   const cursors: Cursor[] = []

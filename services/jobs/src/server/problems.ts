@@ -9,10 +9,7 @@ import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
 import { isOnHold } from '../runner/labels.ts'
 import type { JobsNode } from './define.ts'
 
-/**
- * Maximum number of runs to search for a job's last failure, which with `nodes: every` may not be its last
- * run.
- */
+/** How many runs to search for a job's last failure, which with `nodes: every` may not be its last run. */
 const searchedRunsMax = 50
 
 const failurePhrases: Readonly<Partial<Record<Run['status'], string>>> = {
@@ -28,9 +25,7 @@ const onHoldProblem: FoundProblem = {
   hint: 'Make sure that the old group runs nowhere, and then run "quorate cluster resume"',
 }
 
-/**
- * Registers the problem checks and starts recording failed runs. Returns a function that stops the recording.
- */
+/** Registers the problem checks and starts recording failed runs. Returns a function that stops recording. */
 export function reportProblems(node: JobsNode): () => void {
   // Each kind has its own list, so that many failing jobs do not hide one that cannot run.
   node.addProblems(() => findUnrunnable(node.state))

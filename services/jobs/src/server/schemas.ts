@@ -130,8 +130,7 @@ export const runDetails = runInfo
 export const jobInfo = z
   .object({
     name: z.string(),
-    // Only the individual fields are checked, because `jobSpec`'s cross-field checks would slow down long
-    // lists.
+    // Only individual fields are checked, because `jobSpec`'s cross-field checks would slow down long lists.
     spec: z.object(jobSpec.shape).meta({ ...jobSpec.meta() }),
     revision: z.number().describe('Grows with each change of the spec'),
     by: z.string().describe('Name of the client that has changed the job last'),

@@ -21,10 +21,7 @@ const defaultOptions = { log: null, limits: { deadlineMs: 60_000 } }
 const token = 'secret'
 export const headers = { authorization: `Bearer ${token}` }
 
-/**
- * Opens the nodes. All of them run shell commands, but node 3, which the clients list first, runs no
- * handlers.
- */
+/** Opens the nodes. All run shell commands, but node 3, which the clients list first, runs no handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const service = jobService(({ nodeid }) => ({ kinds: nodeid === 3 ? ['command'] : ['command', 'handler'] }))
   const group = await DevGroup.open(service, { ...defaultOptions, ...options })

@@ -42,10 +42,7 @@ const create = (options: Options) =>
     },
   })
 
-/**
- * The service's type needs a name, so that the compiler can emit declarations for combinations that include
- * it.
- */
+/** The service's type needs a name, so that the compiler can emit declarations for combinations with it. */
 export interface JobService extends ReturnType<typeof create> {}
 
 /**

@@ -6,9 +6,7 @@ import { z } from 'zod'
 import { word } from '../machine/job-spec.ts'
 import type { LiveTags } from '../runner/runner.ts'
 
-/**
- * Each writer stores its tag under a separate key, `tags.NAME`, so that writers do not overwrite each other.
- */
+/** Each writer stores its tag under a separate key, `tags.NAME`, so that none overwrites another. */
 const schema = z.object({
   tags: z
     .record(z.string(), word)

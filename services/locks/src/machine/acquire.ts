@@ -57,9 +57,7 @@ export interface AcquireInput extends RequestName {
 
 export type RequestStatus =
   | { readonly status: 'granted'; readonly tokens: readonly number[] }
-  /**
-   * `others`: how many other requests wait for the same lock. For several locks, the longest queue counts.
-   */
+  /** `others`: how many other requests wait for the lock. For several locks, the longest queue counts. */
   | { readonly status: 'waiting'; readonly others: number }
   /** The request does not exist: it neither waits nor holds anything. */
   | { readonly status: 'none' }
@@ -73,10 +71,7 @@ export interface Deadlock {
   readonly cycle: Cycle
 }
 
-/**
- * Grants a request if its locks are available. Otherwise queues it, unless it must not wait or would
- * deadlock.
- */
+/** Grants a request if its locks are free. Otherwise queues it, unless it must not wait or would deadlock. */
 export function acquire(state: Draft, input: AcquireInput, ctx: LockContext): RequestStatus | Deadlock {
   const session = requireSession(state, input.session, ctx)
   advanceGeneration(state, input)

@@ -49,9 +49,7 @@ test("two sessions deadlock if each wants the other's lock", () => {
   equal(tryRequest(stage, 'b', exclusive('x')), ['b x', 'a y'])
 })
 
-/**
- * Each session holds the lock named after it. All but the last one also wait for the next session's lock.
- */
+/** Each session holds the lock named after it. All but the last also wait for the next session's lock. */
 function createRing(length: number): { readonly stage: Stage; readonly last: string } {
   const names = Array.from({ length }, (_, index) => `s${index}`)
   const stage = stageOf(...names)

@@ -1,6 +1,5 @@
-// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it starts to
-// wait, and rejected if it would close a cycle. That is enough, because a waiting request never asks for more
-// locks.
+// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it waits, and
+// rejected if it would close a cycle. That suffices, because a waiting request never asks for more locks.
 //
 // The search simulates how the service would continue (Holt, Some deadlock properties of computer systems,
 // 1972). Owners that wait for nothing release their locks. Free locks go to the next waiters, which then
@@ -37,9 +36,7 @@ const fullSearchReadsMax = 2_000
  */
 const shortSearchReadsMax = 50
 
-/**
- * Maximum number of steps in the report of a cycle. Reports are replicated and stored, so they must be short.
- */
+/** Maximum number of steps in a cycle's report. Reports are replicated and stored, so they must be short. */
 const reportedStepsMax = 8
 
 export interface Cycle {
@@ -192,8 +189,7 @@ class DeadlockSearch {
     for (const { request } of this.#discovered) {
       if (this.isCutShort) return
 
-      // Short cycles usually run through holders, so load the holders of all known locks before the next
-      // queue.
+      // Short cycles usually run through holders, so load all known locks' holders before the next queue.
       while (holdersCursor < this.#discovered.length) {
         const wait = this.#discovered[holdersCursor] as Wait
         for (const { lock } of wait.request.wants) this.#loadHolders(lock)
@@ -243,9 +239,7 @@ class DeadlockSearch {
     return owner
   }
 
-  /**
-   * Yields the requests of the same owner, counting each toward the limit and stopping when it is reached.
-   */
+  /** Yields the same owner's requests, counting each toward the limit and stopping when it is reached. */
   *#readOwnerRequests(request: Request): Iterable<Request> {
     for (const other of listOwnerRequests(this.#state, request)) {
       if (this.isCutShort) return
@@ -299,10 +293,7 @@ class DeadlockSearch {
     }
   }
 
-  /**
-   * Grants what can be granted, and lets owners that wait for nothing release their locks, until nothing
-   * changes.
-   */
+  /** Grants what it can, and lets owners that are not waiting release their locks, until nothing changes. */
   #simulate(): void {
     const changed = new Set(this.#resources.values())
     for (const owner of this.#owners.values()) {
@@ -366,10 +357,7 @@ function releaseAll(owner: Owner, changed: Set<Resource>): void {
   owner.resources.clear()
 }
 
-/**
- * Returns whether the lock has room for `want` beside its holders. Ignores lock delays, which end
- * automatically.
- */
+/** Whether the lock has room for `want` beside its holders. Ignores lock delays, which end automatically. */
 const hasRoom = ({ lock }: Resource, want: Want): boolean => fits(lock, want, Number.POSITIVE_INFINITY)
 
 /** Returns the holders of the lock if they leave no room for `want`, and otherwise nobody. */

@@ -91,10 +91,7 @@ function isFirstInQueue({ queues }: Draft, lock: string, sequence: number): bool
   return waitersAhead.next().done === true
 }
 
-/**
- * Gives a request its locks, each with a new fencing token. A reentered lock keeps the token that its owner
- * has.
- */
+/** Gives a request its locks, each with a new fencing token. A reentered lock keeps its owner's token. */
 export function grant(state: Draft, ctx: LockContext, request: Request): readonly number[] {
   const tokens = request.wants.map((want) => findReentryToken(state, request, want) ?? issueToken(state, ctx))
   addHolder(state, { ...request, sinceMs: ctx.now }, tokens)

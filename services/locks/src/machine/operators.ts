@@ -38,9 +38,7 @@ export interface TakeAwayInput {
   /** Key in the table of holders from which to continue. */
   readonly from: string
 
-  /**
-   * Highest token when the release was forced. Holders with a higher token got the lock later and keep it.
-   */
+  /** Highest token when the release was forced. Holders with a higher one got the lock later and keep it. */
   readonly lastToken: number
 }
 

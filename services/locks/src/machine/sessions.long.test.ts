@@ -177,8 +177,7 @@ test('a replica that joins while a session is being cleared reaches the same sta
     for (const replica of [stage, joined]) replica.tick()
     joined.restart()
 
-    // Some requests wait for the next entry although their lock is free. With `paused`, the check accepts
-    // them.
+    // Some requests wait for the next entry though their lock is free. With `paused`, the check accepts them.
     assertInvariants({ ...stage.state, paused: true }, `entry ${entry}`, stage.nowMs)
     is(joined.digest(), stage.digest())
   }

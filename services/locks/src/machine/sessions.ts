@@ -46,10 +46,7 @@ export interface SessionLease {
 
 export const applicationLengthMax = 200
 
-/**
- * Maximum number of sessions that one command can renew. A replica does nothing else while it applies a
- * command.
- */
+/** Maximum number of sessions that one command can renew. A replica does nothing else while applying it. */
 export const renewalsMax = 500
 
 /**
@@ -191,9 +188,7 @@ export function revoke(
 const clampTtlMs = ({ settings }: Draft, ttlMs: number): number =>
   Math.round(Math.min(Math.max(ttlMs, settings.ttlMsMin), settings.ttlMsMax))
 
-/**
- * Rejects durations that would be clamped, because a holder may rely on exactly the time that it asked for.
- */
+/** Rejects durations that would be clamped, because a holder may rely on exactly the time it asked for. */
 function checkDurations({ settings }: Draft, { ttlMs, lockDelayMs }: OpenSessionInput): void {
   checkDuration('ttlMs', ttlMs, {
     min: settings.ttlMsMin,

@@ -1,5 +1,4 @@
-// The lock service's settings. They are part of the replicated state, so that all nodes apply the same
-// limits.
+// The lock service's settings. They are replicated state, so that all nodes apply the same limits.
 
 import { z } from 'zod'
 

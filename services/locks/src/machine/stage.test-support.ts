@@ -36,10 +36,7 @@ export const permits = (lock: string, count: number, of: number): Want => ({
   of,
 })
 
-/**
- * Requests one or more locks. The request's id defaults to the session's name. A deadlock is thrown as a
- * rejection.
- */
+/** Requests locks. The request's id defaults to the session's name. A deadlock throws a rejection. */
 export function ask(
   stage: Stage,
   session: string,

@@ -167,9 +167,7 @@ export interface LockState {
   /** True while an operator has paused all grants. An owner can still reenter a lock that it holds. */
   paused: boolean
 
-  /**
-   * Highest fencing token of all locks so far. Tokens keep growing even if the record of a lock is deleted.
-   */
+  /** Highest fencing token of all locks so far. Tokens keep growing even if a lock's record is deleted. */
   lastToken: number
 
   /** The `sequence` of the most recent request. */
@@ -208,9 +206,7 @@ export interface LockState {
   /** Keys of granted requests, by `holderKey`. */
   readonly holders: Table<string>
 
-  /**
-   * Number of holds with each fencing token, by `tokenKey`. It is above 1 if an owner has reentered the lock.
-   */
+  /** Number of holds with each fencing token, by `tokenKey`. It exceeds 1 if an owner reentered the lock. */
   readonly tokens: Table<number>
 
   /** The latest records, by the `ordinal` of their number. */

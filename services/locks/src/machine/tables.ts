@@ -161,10 +161,7 @@ export function fits(lock: Lock, want: Want, nowMs: number): boolean {
   return want.mode === 'shared' ? lock.used === 0 : lock.holders === 0
 }
 
-/**
- * @throws {Rejection} `permits-differ` if the lock is in use as another kind, or with another number of
- * permits
- */
+/** @throws {Rejection} `permits-differ` if the lock is used as another kind, or with another permit count */
 export function checkKind(lock: Lock, want: Want): void {
   const permits = permitsOf(want)
   if (isIdle(lock) || lock.permits === permits) return
@@ -196,10 +193,7 @@ function adjustWaiterCount(state: Locks, want: Want, delta: 1 | -1): void {
   storeLock(state, want.lock, { ...lock, permits: permitsOf(want), waiters: lock.waiters + delta })
 }
 
-/**
- * Blocks the lock for everybody until `untilMs`. `client` lost the lock, so its memory budget pays for the
- * record.
- */
+/** Blocks the lock for everybody until `untilMs`. `client` lost the lock, so it is charged for the record. */
 export function delayLock(
   state: Draft,
   ctx: LockContext,

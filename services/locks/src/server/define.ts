@@ -1,5 +1,4 @@
-// Shared by all of the lock service's operations: the builder that defines them, and the checks for session
-// ownership.
+// Shared by the lock service's operations: the builder that defines them, and the session ownership checks.
 
 import { type Identity, operationsOf, RequestError, type ServiceNode } from '@quorate/server'
 import type { locks } from '../machine/machine.ts'

@@ -47,8 +47,7 @@ export function showLock(state: ReadonlyLockState, name: string, historyId: stri
 
   let views = cache.get(state)
   if (views === undefined) {
-    // Replace the whole cache, because the history keeps thousands of states alive and would retain their
-    // views.
+    // Replace the whole cache, because the history keeps thousands of states alive along with their views.
     views = new Map()
     cache = new WeakMap([[state, views]])
   }

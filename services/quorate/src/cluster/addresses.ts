@@ -8,10 +8,7 @@ import { networkInterfaces } from 'node:os'
 import { plain, UsageError } from '@quorate/server/internal/command-line'
 import { corosyncPort } from '../port.ts'
 
-/**
- * Returns the addresses at which other hosts may reach this one, which excludes loopback and scoped
- * addresses.
- */
+/** Returns the addresses at which other hosts may reach this one, excluding loopback and scoped addresses. */
 export function listAddresses(): string[] {
   const addresses = Object.values(networkInterfaces())
     .flatMap((entries) => entries ?? [])

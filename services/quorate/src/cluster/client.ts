@@ -6,8 +6,7 @@ import { GroupClient } from '@quorate/server/internal/commands'
 
 export class ClusterClient extends GroupClient {
   readonly cluster: ServiceClient<ClusterOperations> = connectThrough(this.nodes, 'cluster', {
-    // All cluster commands are idempotent, so they are sent without the sequence number that deduplicates
-    // retries.
+    // All cluster commands are idempotent, so they omit the sequence number that deduplicates retries.
     isNumbered: () => false,
   })
 }

@@ -43,9 +43,7 @@ const resumeNotes = `
 A group that was restored from a backup runs no jobs, because the old one may still be running them. First
 make sure that it is not. Jobs that have become due since the backup then follow their "missed" rule.`
 
-/**
- * Corosync's token timeout with `--patient`. A dead host then blocks two others for 11 s instead of 2.5 s.
- */
+/** The token timeout with `--patient`. A dead host then blocks two others for 11 s rather than 2.5 s. */
 const patientTokenMs = 5_000
 
 const addressHelp = 'IP address of this host for Corosync; repeat it for a second network'

@@ -30,9 +30,7 @@ export type HostPaths = Readonly<typeof hostPaths>
 
 const dropInDirectory = '/etc/systemd/system/corosync.service.d'
 
-/**
- * Shell command that installs Corosync's sandbox. It creates a symlink, so that package upgrades take effect.
- */
+/** Shell command that installs Corosync's sandbox. It uses a symlink, so package upgrades take effect. */
 export const sandboxCommand: string = `mkdir -p ${dropInDirectory} && ln -sf ${hostPaths.sandbox} ${dropInDirectory}/quorate.conf`
 
 /** Matches the node names that both Corosync and the editor accept without quoting. */
@@ -40,8 +38,7 @@ export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/
 
 /**
  * How long a removed node that is still running stays in the node list. This gives it time to drain, which
- * may take 60 s, and to stop Corosync cleanly. Cutting it off instead would stall the group for a token
- * timeout.
+ * may take 60 s, and to stop Corosync cleanly. Cutting it off would stall the group for a token timeout.
  */
 export const leaveTimeoutMs = 90_000
 
@@ -71,8 +68,7 @@ export const totemSettings = {
   seqno_unchanged_const: 1,
 
   // A fixed packet size that also fits through tunnels. With MTU discovery, the group stalls for minutes when
-  // a path's MTU shrinks. Corosync 3.1.6 ignores this key, so all hosts can share the file, whatever their
-  // version.
+  // a path's MTU shrinks. Corosync 3.1.6 ignores this key, so hosts of any version can share the file.
   knet_mtu: 1200,
 }
 

@@ -104,8 +104,7 @@ class RosterFollower {
     this.#hadMajority = hasMajority
     if (hasMajority || localRoster.removed.includes(localId)) return localRoster
 
-    // Every membership change briefly takes the majority away, so wait for one more poll before asking
-    // around.
+    // Every membership change briefly takes the majority away, so wait one more poll before asking around.
     if (hadMajority || access === null) return null
 
     const peers = listEntries(this.#node).filter(({ nodeid }) => nodeid !== localId)

@@ -49,9 +49,7 @@ export async function prepareHost(): Promise<void> {
   }
 }
 
-/**
- * Returns the id of this host's cluster, or `null` if `quorate cluster` does not manage its corosync.conf.
- */
+/** Returns this host's cluster id, or `null` if `quorate cluster` does not manage its corosync.conf. */
 export function readLocalClusterId(): string | null {
   return findClusterId(readTextOrEmpty(hostPaths.conf))
 }

@@ -3,8 +3,7 @@
 // corosync.conf.
 //
 // Joining takes three steps. An operator registers a join token with `createToken`, the new host trades the
-// token for Corosync's configuration and key with `claimInvitation`, and it then asks for a node id with
-// `join`.
+// token for Corosync's configuration and key with `claimInvitation`, and then asks for a node id with `join`.
 //
 // If `join` or `remove` cannot complete yet, it returns `waitingFor`, a phrase that completes "Waiting for
 // …". All commands are idempotent, so the client simply sends the same command again.

@@ -1,5 +1,4 @@
-// Keeps a host in the cluster while another service still depends on its vote, and tells the operator how to
-// proceed.
+// Keeps a host in the cluster while another service still depends on its vote, and says how to proceed.
 //
 // Several services can share one Corosync cluster, each with its own group of voters. The advice depends on
 // whether the group can simply drop a voter or has to be restored from a backup, and on whether its service

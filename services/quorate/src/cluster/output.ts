@@ -51,9 +51,7 @@ function describeTokenUser({ node, isUsed }: JoinTokenInfo): string {
   return isUsed ? 'a host that has not joined' : '-'
 }
 
-/**
- * Rethrows an error, and appends `advice` if the cause is a cluster that `quorate cluster` does not manage.
- */
+/** Rethrows an error, appending `advice` if the cause is a cluster that `quorate cluster` does not manage. */
 export function rethrowWithAdvice(error: unknown, advice: string): never {
   if (!hasErrorCode(error, 'unmanaged-cluster')) throw error
   throw new CliError(exitCodes.failure, plain(`${error.message}. ${advice}`))

@@ -82,9 +82,7 @@ function formatUrl(address: string, port: number): string {
   return `https://${host}:${port}`
 }
 
-/**
- * Merges rosters, some of which may be outdated. A removal always wins, because node ids are never reused.
- */
+/** Merges rosters, some possibly outdated. A removal always wins, because node ids are never reused. */
 export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChanges {
   const removedIds = new Set(rosters.flatMap((roster) => roster.removed))
 
@@ -97,8 +95,7 @@ export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChang
 }
 
 /**
- * Brings corosync.conf up to date before Corosync starts, and returns the number of responses from other
- * hosts.
+ * Updates corosync.conf before Corosync starts, and returns the number of responses from other hosts.
  *
  * @throws {Error} if `fetchRosters` fails, or the privileged editor rejects the changes
  */

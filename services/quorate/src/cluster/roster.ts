@@ -1,11 +1,9 @@
-// The roster is the replicated record of the hosts that have joined and left a cluster, and of its join
-// tokens.
+// The roster is the replicated record of the hosts that joined and left a cluster, and of its join tokens.
 //
 // Each host applies the roster to the node list in its own corosync.conf. Because node ids are never reused,
 // a host can do so at any time, no matter how many changes it has missed.
 //
-// Rosters are immutable. Functions such as `addHost` return a modified copy, which `updateRoster` then
-// replicates.
+// Rosters are immutable. Functions like `addHost` return a modified copy, which `updateRoster` replicates.
 
 import { isIP } from 'node:net'
 import type { NodeEntry, NodeListChanges } from '@quorate/privileged'
@@ -49,9 +47,7 @@ type LocalNode = Pick<ServiceNode, 'replica' | 'deadlineMs'>
 
 const emptyRoster: Roster = { added: [], removed: [], tokens: [], last: null }
 
-/**
- * Expired tokens are kept for a week, because a token expires by its own host's clock, which may be behind.
- */
+/** Expired tokens are kept a week, because a token expires by its own host's clock, which may be behind. */
 const tokenRetentionMs = 7 * 24 * 60 * 60 * 1000
 
 const newTokenAdvice = 'Get a new one with "quorate cluster token create" on a host of the cluster'
@@ -194,9 +190,7 @@ export function markRemoved(roster: Roster, nodeid: number): Roster {
   }
 }
 
-/**
- * Registers an unused join token, and drops long-expired ones. Does nothing if the token is already known.
- */
+/** Registers an unused join token, and drops long-expired ones. Does nothing if the token is known. */
 export function addToken(roster: Roster, newToken: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
   if (roster.tokens.some(({ token }) => token === newToken.token)) return roster
 
@@ -206,9 +200,8 @@ export function addToken(roster: Roster, newToken: Omit<TokenRecord, 'host' | 'n
 }
 
 /**
- * Binds a join token to a host and, once known, to its node id. Binding it to the host alone would not be
- * enough: a host is identified by a secret of its own choosing, which it could reuse to add any number of
- * nodes.
+ * Binds a join token to a host and, once known, to its node id. The host alone would not be enough: a host is
+ * identified by a secret of its own choosing, which it could reuse to add any number of nodes.
  *
  * @throws {RequestError} `unknown-token`, or `token-used` if the token is bound to another host or node
  */

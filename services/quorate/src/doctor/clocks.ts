@@ -22,8 +22,7 @@ export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
 }
 
 /**
- * Compares this host's clock with that of the responding node, which in turn knows whether it agrees with the
- * group.
+ * Compares this host's clock with the responding node's, which knows whether it agrees with the group.
  *
  * Comparing with `clusterTimeMs` directly would not work. That time never jumps, so it still differs after
  * the clocks of all hosts have been corrected.

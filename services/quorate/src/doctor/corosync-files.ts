@@ -49,10 +49,7 @@ export async function checkCorosyncFiles(signal: AbortSignal): Promise<FileVerdi
   }
 }
 
-/**
- * Finds mistakes that would otherwise only show at the next start, since a running daemon keeps its
- * configuration.
- */
+/** Finds mistakes that would only show at the next start, since a running daemon keeps its configuration. */
 async function checkConf(nodeCount: number, signal: AbortSignal): Promise<Verdict> {
   const summary = `${hostPaths.conf} lists ${formatCount(nodeCount, 'node')}`
 
@@ -80,10 +77,7 @@ async function checkConf(nodeCount: number, signal: AbortSignal): Promise<Verdic
   )
 }
 
-/**
- * Names the addresses that the node list wrongly expects this host to have, or returns `null` if there are
- * none.
- */
+/** Names the addresses that the node list wrongly expects this host to have; `null` if there are none. */
 async function describeMissingAddresses(): Promise<string | null> {
   const nodes = await readNodeList()
   if (nodes.length === 0) return null

@@ -29,10 +29,7 @@ const pageBytes = 4096
 /** TMPFS_MAGIC in statfs(2). */
 const tmpfsType = 0x01021994
 
-/**
- * Linux's O_TMPFILE. Such a file has no name, so it neither disturbs the data directory nor outlives this
- * process.
- */
+/** Linux's O_TMPFILE. A file without a name neither disturbs the data directory nor outlives this process. */
 const tmpfileFlag = 0o20000000 | constants.O_DIRECTORY
 
 interface ShmUsers {
@@ -88,9 +85,7 @@ function adviseFreeingSpace(leftovers: readonly string[]): string {
   return `${adviseCleanup(leftovers)}. If that is not enough: ${advice}`
 }
 
-/**
- * Returns shell patterns for the files that libqb, Corosync's IPC library, left behind when a server died.
- */
+/** Returns shell patterns for files that libqb, Corosync's IPC library, left behind when a server died. */
 function findLeftovers(names: readonly string[]): string[] {
   const patterns = new Set<string>()
 
@@ -192,9 +187,7 @@ async function measureDisk(directory: string): Promise<Verdict> {
   )
 }
 
-/**
- * Returns the durations of synchronous writes. Like the storage backend, it writes into a preallocated file.
- */
+/** Times synchronous writes. Like the storage backend, it writes to a preallocated file. */
 async function timeSyncs(directory: string): Promise<number[]> {
   const page = Buffer.alloc(pageBytes, 'quorate')
   await using file = await open(directory, tmpfileFlag | constants.O_WRONLY | constants.O_DSYNC, 0o600)

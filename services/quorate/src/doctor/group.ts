@@ -90,10 +90,7 @@ function skipBecauseOf(error: ServiceError): Verdict {
   return skipped(error.message, 'If the service runs on another host, name it with --url')
 }
 
-/**
- * Explains why this host's service does not respond. Returns `null` if it need not run, or may well be
- * healthy.
- */
+/** Explains why the local service does not respond. Returns `null` if it need not run, or may be healthy. */
 function diagnoseLocalService({ urls }: ClientOptions): Verdict | null {
   const shouldRun = existsSync(hostPaths.key) && hasServiceUnit('quorate')
   if (!shouldRun) return null
@@ -133,9 +130,7 @@ export function checkVotes(voters: readonly number[], listed: readonly NodeVotes
   )
 }
 
-/**
- * Reports the worst problem in `quorate status`. Another node's problem is never more than a warning here.
- */
+/** Reports the worst problem in `quorate status`. Another node's problem is at most a warning here. */
 function checkProblems({ node, quorum, problems }: Status): Verdict {
   if (!quorum) return skipped('This needs a quorum')
 

@@ -24,10 +24,7 @@ export interface PlannedChange {
 
 const concurrentRequestsMax = 16
 
-/**
- * Returns the changes that turn the current jobs into the desired ones. Only `prune` allows it to delete
- * jobs.
- */
+/** Returns the changes that turn the current jobs into the desired ones. Only `prune` allows deletions. */
 export function planChanges(
   currentJobs: readonly JobInfo[],
   desiredJobs: Jobs,
@@ -46,10 +43,7 @@ export function planChanges(
     .filter((change) => !isDeepStrictEqual(currentAsFileJob(change), change.desired))
 }
 
-/**
- * Makes the current job comparable to the desired one. Whether it is paused only counts if the file mentions
- * it.
- */
+/** Makes the current job comparable to the desired one. Its paused state counts only if the file sets it. */
 function currentAsFileJob({ current, desired }: PlannedChange): FileJob | undefined {
   if (current === undefined) return undefined
   if (desired?.paused === undefined) return { ...current.spec }
@@ -111,8 +105,7 @@ export async function checkChanges(
 ): Promise<void> {
   const quotaUsesByJob = await checkIndividually(client, changes)
 
-  // The service sees each change in isolation, so we simulate their combined effect on dependencies and
-  // quotas.
+  // The service sees each change alone, so we simulate their combined effect on dependencies and quotas.
   const dependencies = new DependencyGraph()
   for (const { name, spec } of currentJobs) dependencies.set(name, spec.after)
   const growthBySetting = new Map<string, number>()

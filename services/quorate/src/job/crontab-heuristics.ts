@@ -1,6 +1,5 @@
 // Educated guesses about a crontab's contents, which `quorate job import` uses to name jobs and to warn about
-// likely mistakes. They rely on patterns rather than a shell parser, and never affect what a translated job
-// executes.
+// likely mistakes. They rely on patterns rather than a shell parser, and never affect what a job executes.
 
 import { resolve } from 'node:path'
 
@@ -16,9 +15,7 @@ const urlWithPassword = /:\/\/[^\s/:@]*:[^\s/@]+@/
 /** Matches a value that is empty, a path, or computed by the shell, and therefore not itself a secret. */
 const indirectValue = /^["']?([/$`]|["']?$)/
 
-/**
- * The ways in which Debian's crontabs defer to another scheduler. Such a job succeeds without doing anything.
- */
+/** How Debian's crontabs defer to another scheduler. Such a job succeeds without doing anything. */
 const deferrals = [
   {
     pattern: /-x +["']?\/usr\/sbin\/anacron["']?[ \]]*\|\|/,
@@ -38,9 +35,7 @@ const deferrals = [
   },
 ]
 
-/**
- * Shell syntax that may precede a command's main executable, and says nothing about the command's purpose.
- */
+/** Shell syntax that may precede a command's main executable, and says nothing about its purpose. */
 const preambles = [
   // Steps that prepare, check or wait.
   /(?:cd|\.|sleep|umask) [^;&|]*(?:&&|;)/,
@@ -65,8 +60,7 @@ const executableName = /^(?:[^\s'"]*\/)?([\w.@-]*\w[\w.@-]*)/
 
 /** Suggests a name for the job that runs `command`, which is usually the name of its main executable. */
 export function suggestJobName(crontabPath: string, command: string): string {
-  // A file in /etc/cron.d is named after its package or purpose, whereas its commands are often whole
-  // scripts.
+  // A file in /etc/cron.d is named for its package or purpose, whereas its commands are often whole scripts.
   const packageName = /\/etc\/cron\.d\/(\w[\w.-]*)$/.exec(resolve(crontabPath))?.[1]
   if (packageName !== undefined) return packageName
 

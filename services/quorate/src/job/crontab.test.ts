@@ -215,8 +215,7 @@ test('a line that disables itself gets a warning, which also appears as a commen
     return warnings
   }
 
-  // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, and then two other
-  // spellings.
+  // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, plus two other spellings.
   for (const command of [
     'test -e /run/systemd/system || SERVICE_MODE=1 /sbin/e2scrub_all -A -r',
     '[ -x /etc/init.d/anacron ] && if [ ! -d /run/systemd/system ]; then /usr/sbin/invoke-rc.d anacron start; fi',

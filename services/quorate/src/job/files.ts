@@ -212,8 +212,7 @@ async function selectCrontabs(path: string, io: Io): Promise<string[]> {
 function isReadByCron(file: string): boolean {
   if (!statSync(file, { throwIfNoEntry: false })?.isFile()) return false
 
-  // In /etc/cron.d, Debian's cron skips names with a dot, such as backup.dpkg-old. A user's name may contain
-  // one.
+  // In /etc/cron.d, Debian's cron skips names with a dot, like backup.dpkg-old. A user name may contain one.
   return /^[\w-]+$/.test(basename(file)) || findCrontabOwner(file) !== undefined
 }
 

@@ -28,9 +28,7 @@ export async function followRun(client: JobClient, id: number, io: Io): Promise<
   }
 }
 
-/**
- * Prints the output as it arrives. Returns the finished run, or `undefined` if the stream closes before that.
- */
+/** Prints the output as it arrives. Returns the finished run, or `undefined` if the stream closes first. */
 async function printOutput(client: JobClient, id: number, io: Io): Promise<RunInfo | undefined> {
   using waitNotice = announceWait(io, () => `the first output or the end of run ${id}`)
   let finishedRun: RunInfo | undefined

@@ -35,8 +35,7 @@ export function addJobOptions(cli: Command): Command<[], JobOptions & Record<str
 }
 
 export function toRunnerOptions(options: JobOptions & { readonly dev?: true | undefined }): RunnerOptions {
-  // By default, the runner does not execute commands as root. `--dev` allows this by listing all kinds
-  // explicitly.
+  // By default, the runner executes no commands as root. `--dev` allows this by listing all kinds explicitly.
   const defaultKinds = options.dev ? jobKinds : undefined
 
   return {

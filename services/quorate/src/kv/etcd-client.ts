@@ -73,9 +73,7 @@ export class EtcdClient implements Disposable {
   /** etcd's authentication token, or `null` while the client is not logged in. */
   #token: string | null = null
 
-  /**
-   * @throws {UsageError} if the CA file has no certificate, or the client certificate does not match its key
-   */
+  /** @throws {UsageError} if the CA file has no certificate or the client certificate and key do not match */
   constructor(options: EtcdOptions, signal: AbortSignal) {
     this.#options = options
     this.#signal = signal

@@ -8,18 +8,14 @@ import { exitCodes } from '../errors.ts'
 import type { EtcdClient, EtcdKey } from './etcd-client.ts'
 import type { EtcdOptions } from './etcd-options.ts'
 
-// etcd can limit a page only by its number of keys, so we adapt that number to the previous page's size in
-// bytes.
+// etcd can limit a page only by its number of keys, so we adapt that to the previous page's size in bytes.
 const firstPageKeys = 32
 const pageKeysMax = 2_000
 const targetPageBytes = 4 * 1024 * 1024
 
 const concurrentLookupsMax = 100
 
-/**
- * The TTL for a lease that no longer exists. If it had keys, they are gone too, and `checkUnchanged` will
- * fail.
- */
+/** The TTL for a lease that no longer exists. Its keys are gone too, and `checkUnchanged` will fail. */
 const vanishedLeaseTtlSeconds = 1
 
 interface KeyRange {

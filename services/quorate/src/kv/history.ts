@@ -1,7 +1,6 @@
 // Defines the commands that work with the history of keys: `quorate kv history`, `rollback` and `compact`.
 //
-// A key's history lists its changes from the newest to the oldest. A change with the value `null` is a
-// deletion.
+// A key's history lists its changes from newest to oldest. A change with the value `null` is a deletion.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
 import { CliError, type Command, type Io, table, wholeNumber } from '@quorate/server/internal/command-line'

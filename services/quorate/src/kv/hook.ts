@@ -1,5 +1,4 @@
-// Runs the hook of `quorate kv follow --exec`: the shell command that tells an application about changed
-// files.
+// Runs the hook of `quorate kv follow --exec`: a shell command that tells an application about changed files.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { addAbortListener, once } from 'node:events'

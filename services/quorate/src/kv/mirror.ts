@@ -7,8 +7,7 @@
 // was running.
 //
 // A mirror is unsettled from the moment a file changes until the caller confirms, with `settle`, that it has
-// notified the files' reader. The manifest records this as well, so that a crash cannot lose the
-// notification.
+// notified the files' reader. The manifest also records this, so that a crash cannot lose the notification.
 
 import {
   closeSync,
@@ -66,9 +65,7 @@ export class Mirror {
   readonly #manifestPath: string
   #manifest: Manifest
 
-  /**
-   * Files that are known to match their value, and need not be read again until either of the two changes.
-   */
+  /** Files that are known to match their value, and need not be read again until either changes. */
   readonly #verified = new Map<string, { readonly value: Value; readonly fingerprint: string }>()
 
   /** @throws {CliError} if the folder already mirrors another prefix */
@@ -119,8 +116,7 @@ export class Mirror {
       if (rejection !== null) rejections.set(path, rejection)
     }
 
-    // A file that could not be replaced stays in the manifest, so that it is still deleted along with its
-    // key.
+    // A file that could not be replaced stays in the manifest, so that it is still deleted with its key.
     const accepted = [...validValues.keys()].filter((path) => !rejections.has(path))
     const stale = this.#manifest.files.filter((path) => rejections.has(path) && !obsolete.has(path))
     this.#commit([...accepted, ...stale], obsolete, staged)
@@ -167,10 +163,7 @@ export class Mirror {
     mkdirSync(this.#stagingFolder)
   }
 
-  /**
-   * Returns why no file can be written at `path` even after the obsolete files are gone, or `null` if one
-   * can.
-   */
+  /** Returns why no file can be written at `path` even without the obsolete files, or `null` if one can. */
   #findObstacle(path: string, obsolete: ReadonlySet<string>): string | null {
     for (const ancestor of listAncestors(path)) {
       const stats = lstatIfExists(this.#resolve(ancestor))

@@ -24,9 +24,7 @@ export async function previewDeletion(
   if (!json) await io.out(`Would delete ${formatKeyCount(count)}`)
 }
 
-/**
- * Describes a value in one line. Only binary values have an `encoding`, and they are described by their size.
- */
+/** Describes a value in one line. Only binary values have an `encoding`, and we show their size. */
 export function describeValue({ value, encoding }: Pick<KeyContent, 'value' | 'encoding'>): string {
   if (encoding === undefined) return abbreviate(value)
 

@@ -1,5 +1,4 @@
-// Defines the subcommands of `quorate lock`, which make locks, semaphores and elections available to shell
-// scripts.
+// The subcommands of `quorate lock`, which make locks, semaphores and elections available to shell scripts.
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
@@ -206,10 +205,7 @@ function addElectCommand(parent: Command, io: Io): void {
     })
 }
 
-/**
- * Stands for election, and leads until the lock is lost. Ctrl-C closes the client, which gives up the
- * leadership.
- */
+/** Stands for election, and leads until the lock is lost. Ctrl-C closes the client, which resigns. */
 async function campaign(
   client: LockClient,
   candidacy: AcquireOptions,

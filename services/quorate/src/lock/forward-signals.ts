@@ -95,8 +95,7 @@ class GroupSignalDetector {
   async detect(signal: NodeJS.Signals): Promise<boolean> {
     const canary = this.#canary
 
-    // Node.js may report the canary's death shortly before our own signal, so the window extends into the
-    // past.
+    // Node.js may report the canary's death just before our own signal, so the window extends into the past.
     const windowStartMs = performance.now() - deliveryWindowMs
     await sleep(deliveryWindowMs)
 
@@ -135,9 +134,7 @@ class GroupSignalDetector {
     return canary
   }
 
-  /**
-   * Lets a canary exit. If it is still the current one, its successor starts first, so that there is no gap.
-   */
+  /** Lets a canary exit. If it is still the current one, its successor starts first, to leave no gap. */
   #retire(canary: Canary): void {
     if (canary === this.#canary && !this.#isClosed) this.#canary = this.#startCanary()
     canary.stdin.end()

@@ -9,8 +9,7 @@ import { abbreviate, formatCount } from '../text.ts'
 export function formatLockSummary(info: LockInfo): string {
   const parts = [describeOccupancy(info)]
 
-  // We do not print `delayedUntilMs` itself, because it is cluster time, which can differ from the wall
-  // clock.
+  // We do not print `delayedUntilMs` because it is cluster time, which can differ from the wall clock.
   if (info.delayedUntilMs !== 0) parts.push('blocked for a while, because a holder lost its session')
   if (info.waiting > 0) parts.push(`${info.waiting} waiting`)
 

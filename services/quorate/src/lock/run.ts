@@ -15,10 +15,7 @@ import { quorate } from '../connection.ts'
 import { forwardSignals } from './forward-signals.ts'
 import { type AcquiredLock, type AcquireOptions, listOuterTokens, waitForLock } from './wait-for-lock.ts'
 
-/**
- * Exit codes for a command that did not run, or lost its lock. The codes 124 to 127 match those of
- * timeout(1).
- */
+/** Exit codes for a command that did not run, or lost its lock. The codes 124 to 127 match timeout(1). */
 const runExitCodes = { lost: 123, timeout: 124, failed: 125, notRunnable: 126, notFound: 127 }
 
 /** Like a shell, we report a command that was killed by signal N as 128 + N. */
@@ -180,8 +177,7 @@ async function waitForExit(child: ChildProcess, lock: Lock, io: Io): Promise<num
       child.on('error', (error) => {
         if (isSpawnError(error)) return reject(error)
 
-        // Any other error means that we could not send it a signal. A negative pid addresses its process
-        // group.
+        // Any other error means that we could not signal it. A negative pid addresses its process group.
         const target = io.isStdinTerminal ? child.pid : `-${child.pid}`
         io.problem(`The command runs as another user. To kill it: sudo kill -KILL -- ${target}`)
         if (lock.signal.aborted) resolve(runExitCodes.lost)

@@ -142,9 +142,7 @@ async function retryUntil<T>(request: () => Promise<T>, deadlineMs: number, io: 
   }
 }
 
-/**
- * Limits count as temporary because, after an outage, abandoned sessions count toward them until they expire.
- */
+/** Limits count as temporary because, after an outage, abandoned sessions count until they expire. */
 function isTemporary(error: unknown): error is ServiceError {
   if (!(error instanceof ServiceError)) return false
   return error.code === 'unavailable' || error.code.startsWith('too-many-')

@@ -1,8 +1,7 @@
 // Loads the state machine with which `quorate replay` and `quorate check` interpret stored data.
 //
 // With `--machine`, it comes from a module in the user's project. That module may import a different copy of
-// `@quorate/core`, with its own `Table` and other classes, so the replay has to use the tools from that same
-// copy.
+// `@quorate/core`, with its own `Table` and other classes, so the replay must use the tools from that copy.
 
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -94,9 +93,7 @@ function explainImportFailure({ message }: Error): string {
   return `${message}. It must be an ES module: name it .mjs or .mts, or set "type": "module" in its package.json`
 }
 
-/**
- * Returns the named export. Without a name, it returns the module's only machine, or else its default export.
- */
+/** Returns the named export. Without a name, returns the module's only machine, or its default export. */
 function selectMachine(path: string, exports: ModuleExports, exportName: string | undefined): Machine {
   const machineNames = Object.keys(exports).filter((name) => isMachine(exports[name]))
   const [firstName] = machineNames
@@ -115,9 +112,7 @@ function selectMachine(path: string, exports: ModuleExports, exportName: string 
   throw new Error(`--machine: ${path} has no machine '${exportName}'. ${advice}`)
 }
 
-/**
- * Checks the shape rather than the class, because the value may come from another copy of `@quorate/core`.
- */
+/** Checks the shape and not the class, because the value may come from another copy of `@quorate/core`. */
 function isMachine(value: unknown): value is Machine {
   if (typeof value !== 'object' || value === null) return false
 

@@ -1,5 +1,4 @@
-// Writes a database file for bbolt, etcd's storage engine:
-// https://github.com/etcd-io/bbolt/blob/v1.3.11/page.go
+// Writes a file for bbolt, etcd's storage engine: https://github.com/etcd-io/bbolt/blob/v1.3.11/page.go
 //
 // The file contains named *buckets*, each of which is a B+ tree. We build a tree bottom-up: first its leaves
 // in key order, then each level of branches above them. The file's root is one more leaf, whose entries point
@@ -164,9 +163,7 @@ class TreeWriter {
 
 const sizeOf = ([key, value]: Entry): number => elementBytes + key.length + value.length
 
-/**
- * Allocates a page and fills in its header. Long content continues in overflow pages, which have no header.
- */
+/** Allocates a page and fills in its header. Long content continues in overflow pages, without a header. */
 function createPage(pageId: number, kind: number, elementCount = 0, contentBytes = 0): Buffer {
   const pageCount = Math.ceil((pageHeaderBytes + contentBytes) / pageBytes)
   const page = Buffer.alloc(pageCount * pageBytes)

@@ -347,8 +347,7 @@ test('open calls keep their metadata on the heap, where other calls can reuse th
   await padded.ask('KV/Range', { key })
   const before = measureNativeStrings()
 
-  // These calls stay open, because they never send a request. The read waits until they have reached the
-  // node.
+  // These calls stay open, because they never send a request. The read waits until they reach the node.
   for (let count = 0; count < 90; count++) padded.open('KV/Put')
   await padded.ask('KV/Range', { key })
 

@@ -164,9 +164,7 @@ class ContenderQueues {
   readonly #etcd: Etcd
   readonly #call: EtcdCall
 
-  /**
-   * Created only when the call has to wait, because from then on it counts as one of the client's streams.
-   */
+  /** Created only when the call must wait, because from then on it counts as one of the client's streams. */
   #wakeup: Wakeup | null = null
 
   constructor(etcd: Etcd, call: EtcdCall) {
@@ -246,9 +244,7 @@ class ContenderQueues {
     return this.#read({ range: queue, sortBy: 'createRevision', limit: 1 })
   }
 
-  /**
-   * Finds the contender directly ahead. Only its key is returned, so that the wait keeps no value in memory.
-   */
+  /** Finds the contender directly ahead. Only its key is returned, so that the wait retains no value. */
   async #findPredecessor(
     queue: KeyRange,
     { key, createRevision }: Contender,

@@ -30,9 +30,7 @@ const irregularPaths: Readonly<Record<string, string[]>> = {
   'watch/watch': ['watch'],
 }
 
-/**
- * Hides the routes from our OpenAPI document, since etcd documents them, and ignores query strings like etcd.
- */
+/** Hides routes from our OpenAPI document, as etcd documents them, and ignores query strings like etcd. */
 const schema = { hide: true, querystring: z.object({}) }
 
 /** Leaves room for base64, which needs four characters for every three bytes. */

@@ -1,6 +1,5 @@
 // Converts protobuf messages to and from JSON for etcd's gateway, following
-// https://protobuf.dev/programming-guides/json/. The input is untrusted, so its depth and complexity are
-// limited.
+// https://protobuf.dev/programming-guides/json/. Input is untrusted, so we limit its depth and complexity.
 
 import { RpcError } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'

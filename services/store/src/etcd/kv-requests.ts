@@ -83,9 +83,7 @@ const listsPerTransaction = 3
 /** The search for duplicate keys may take this many steps, times the square of `operationsMax`. */
 const duplicateCheckFactor = 16
 
-/**
- * Returns the maximum number of comparisons and operations in a request, including all nested transactions.
- */
+/** Returns the maximum number of comparisons and operations in a request, including nested transactions. */
 export function totalOperationsMax({ operationsMax, keysPerRequestMax }: Settings): number {
   return Math.max(keysPerRequestMax, listsPerTransaction * operationsMax)
 }
@@ -104,8 +102,7 @@ export function parseTxnRequest(request: TxnRequest, settings: Settings): Transa
 }
 
 /**
- * @param listLengthMax limits each list. A nested transaction gets whatever its parent's longest list leaves
- * over
+ * @param listLengthMax limits each list. A nested transaction gets what its parent's longest list leaves over
  * @param total accumulates the comparisons and operations of the whole request
  */
 function parseTransaction(

@@ -94,9 +94,7 @@ function isReadOnly({ success, failure }: TxnRequest): boolean {
   )
 }
 
-/**
- * In etcd's terms, a serializable read is one that may be served from a node's local, possibly stale state.
- */
+/** In etcd's terms, a serializable read may be served from a node's local, possibly stale state. */
 function isSerializable({ success, failure }: TxnRequest): boolean {
   const operations = [...success, ...failure]
   return operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)

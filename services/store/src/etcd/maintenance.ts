@@ -1,6 +1,5 @@
-// The methods of etcd's Cluster, Maintenance and Auth services that make sense for Quorate. Some of them
-// report Raft concepts, such as the leader and the term, for which we supply stand-ins that satisfy etcd's
-// tools.
+// The methods of etcd's Cluster, Maintenance and Auth services that make sense for Quorate. Some report Raft
+// concepts, such as the leader and the term, for which we supply stand-ins to satisfy etcd's tools.
 
 import { createHash } from 'node:crypto'
 import type { ReplicaStatus } from '@quorate/core'
@@ -22,9 +21,7 @@ import {
 } from './messages.ts'
 import { encodeSnapshot } from './snapshot.ts'
 
-/**
- * The etcd release that the store emulates. Kubernetes and Patroni use it to decide which features to enable.
- */
+/** The etcd release that the store emulates. Kubernetes and Patroni enable features based on it. */
 export const etcdVersion = '3.5.16'
 
 /** Maximum number of concurrent snapshots per operator and node. Each one pins an old state in memory. */
@@ -91,9 +88,7 @@ export const maintenanceMethods = (etcd: Etcd): Methods => ({
 export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({
   Authenticate: {
     role: null,
-    /**
-     * The password is one of our access tokens. We hand it back, and the client then sends it with each call.
-     */
+    /** The password is one of our access tokens. We return it, and the client sends it with each call. */
     async respond({ name, password: token }: { readonly name: string; readonly password: string }) {
       const isValid = (): boolean => node.identities.findName(token) === name
 
@@ -118,8 +113,7 @@ async function handleAlarm(
 ): Promise<object> {
   const { action, alarm } = request
 
-  // We also probe the group, because `etcdctl endpoint health` lists the alarms and must notice a hung
-  // Corosync.
+  // Also probe the group, because `etcdctl endpoint health` lists the alarms and must notice a hung Corosync.
   const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
 
   let listsNoSpace: boolean
@@ -183,9 +177,7 @@ function readHash({ store, header }: Etcd, requestedRevision = 0): Promise<objec
   })
 }
 
-/**
- * Returns a 32-bit hash on which all nodes agree for a given revision. It does not match that of a real etcd.
- */
+/** Returns a 32-bit hash on which all nodes agree for a given revision. It does not match a real etcd's. */
 function* hashKeys(state: StoreState, revision: number): Pausable<number> {
   const hash = createHash('sha256')
   let bytesSincePause = 0

@@ -106,9 +106,7 @@ export function clearDefaults(type: Type, message: object): object {
 export interface Etcd {
   readonly store: KeyValueStore
 
-  /**
-   * This node's limit for a response, derived from its heap. It applies in addition to the store's setting.
-   */
+  /** This node's limit for a response, derived from its heap. It applies on top of the store's setting. */
   readonly responseBytesMax: number
 
   /** Builds a `ResponseHeader` message. */

@@ -39,9 +39,7 @@ export type EtcdMethod = RpcMethod & {
   readonly output: Type
 }
 
-/**
- * A request that exceeds the limit by at most this much gets etcd's own error rather than gRPC's generic one.
- */
+/** A request that exceeds the limit by at most this much gets etcd's own error, not gRPC's generic one. */
 const grpcOverheadBytes = 512 * 1024
 
 /**
@@ -141,8 +139,7 @@ function createLimitedReader(bytes: Uint8Array, varintsMax: number): protobuf.Re
 }
 
 function createHeaderBuilder({ replica, nodeid }: StoreNode): Etcd['header'] {
-  // The cluster id comes from the base-36 id of the group's history, which changes after a recovery or a
-  // restore.
+  // The cluster id comes from the base-36 id of the group's history, which changes on recovery or restore.
   const readClusterId = (): number => Number.parseInt(replica.history.id || '1', 36)
 
   let clusterId = readClusterId()

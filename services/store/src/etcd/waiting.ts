@@ -1,6 +1,5 @@
 // Lets a long-running call wait for several things at the same time: new requests, changes to keys, and its
-// own cancellation. Every source notifies the same `Wakeup`, and the call then polls them to see what
-// happened.
+// own cancellation. Every source notifies the same `Wakeup`, and the call polls them to see what happened.
 
 import type { RpcCall } from '@quorate/server/internal'
 
@@ -57,9 +56,7 @@ export class RequestReader<Request> {
   #status: 'paused' | 'reading' | 'ended' | 'failed' = 'paused'
   #error: unknown
 
-  /**
-   * @param bufferedMax keep this low, because buffered requests do not count toward the node's memory limit
-   */
+  /** @param bufferedMax keep this low, because buffered requests do not count toward the memory limit */
   constructor(requests: AsyncIterable<Request>, wakeup: Wakeup, bufferedMax: number) {
     this.#requests = requests[Symbol.asyncIterator]()
     this.#wakeup = wakeup

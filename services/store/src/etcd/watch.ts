@@ -312,9 +312,7 @@ class WatchStream {
     }
   }
 
-  /**
-   * As in etcd 3.5, a watcher that starts in the future does not hold up the progress of the whole stream.
-   */
+  /** As in etcd 3.5, a watcher that starts in the future does not hold up the whole stream's progress. */
   #areAllCaughtUp(): boolean {
     return this.#ready.size === 0 && [...this.#watchers.values()].every(isCaughtUp)
   }

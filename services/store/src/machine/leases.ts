@@ -112,9 +112,7 @@ function generateLeaseId(state: StoreState, ctx: Context): bigint {
   return id
 }
 
-/**
- * Starts or restarts the timer of a lease. The lease itself is written only if it is new or its TTL changed.
- */
+/** Starts or restarts a lease's timer. The lease itself is written only if it is new or its TTL changed. */
 export function saveAndScheduleExpiry(state: State, lease: Lease, ctx: Context): void {
   const { id, ttlMs } = lease
   const isValidTtl = ttlMs >= 1 && ttlMs <= ttlMsMax

@@ -1,6 +1,5 @@
 // Memory accounting and its two limits: the *quota* of the whole store, and the *share* of it that a single
-// identity may use. Memory is estimated in the same way as for the group's own limit, `stateBytesMax`
-// (R10.11).
+// identity may use. Memory is estimated as for the group's own limit, `stateBytesMax` (R10.11).
 
 import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
 import { defaultSettings, type Settings } from './settings.ts'
@@ -44,9 +43,7 @@ export function estimateLeaseBytes(lease: Lease): number {
   return estimateRowBytes(leaseKey(lease.id), lease) + estimateTimerBytes(leaseTimer(lease.id), lease.id)
 }
 
-/**
- * Adds `bytes` to the usage of the store and of the identity, if there is one. A negative amount is a refund.
- */
+/** Adds `bytes` to the usage of the store and of the identity, if any. A negative amount is a refund. */
 export function charge(state: State, identity: string | null, bytes: number): void {
   state.bytes += bytes
   if (identity === null) return
@@ -59,9 +56,7 @@ export function charge(state: State, identity: string | null, bytes: number): vo
   }
 }
 
-/**
- * Returns the store's quota, which is capped to leave memory for tombstones and the group's other services.
- */
+/** Returns the store's quota, capped to leave memory for tombstones and the group's other services. */
 export function findQuota({ bytesMax }: Settings, stateBytesMax: number): Quota {
   const cap = shareMemory(stateBytesMax, storeMemoryFraction)
   if (cap < bytesMax) return { bytesMax: cap, setting: 'limits.stateBytesMax' }

@@ -12,9 +12,7 @@ const passesMax = 5
 /** Rows that a request may visit on top of its passes over the store. */
 const extraRows = 250_000
 
-/**
- * A transaction's ranges are read after it commits, so a rejection at this point does not undo its changes.
- */
+/** A transaction's ranges are read after it commits, so a rejection here does not undo its changes. */
 const appliedWarning = 'If the request has changes, they were applied'
 
 export class ReadBudget {
@@ -24,9 +22,7 @@ export class ReadBudget {
   #rows = 0
   #pauseAtRows = rowsPerPause
 
-  /**
-   * @param nodeBytesMax this node's limit for a response, which applies in addition to the store's setting
-   */
+  /** @param nodeBytesMax this node's limit for a response, which applies on top of the store's setting */
   constructor({ settings, changes }: StoreState, nodeBytesMax = Number.POSITIVE_INFINITY) {
     this.#bytesMax = Math.min(settings.responseBytesMax, nodeBytesMax)
     this.#rowsMax = extraRows + passesMax * changes.size

@@ -80,9 +80,7 @@ export function readPrevious(state: StoreState, { previous }: KeyWrite): KeyValu
   return exists(version) ? version : undefined
 }
 
-/**
- * Yields the changes of a key, newest first. Compacted changes are left out even if they are still stored.
- */
+/** Yields a key's changes, newest first. Compacted changes are left out even if they are still stored. */
 export function* readHistory(state: StoreState, key: Key): Generator<Version, void> {
   let version = readVersion(state, state.keys.get(key) ?? state.deleted.get(key))
 

@@ -118,8 +118,7 @@ function describeMismatch(
     return `${name} has revision ${current.modRevision}, not ${condition}: read it again before you change it`
   }
 
-  // The key may be a lock, so we do not suggest If-Match, which would let the client steal it from its
-  // holder.
+  // The key may be a lock, so we do not suggest If-Match, which would let the client steal it.
   const advice = 'wait until it is gone'
   const [expiryMs] = current.lease === null ? [] : timers.timesOf(leaseTimer(current.lease))
   if (expiryMs === undefined) return `${name} exists until it is deleted: ${advice}`

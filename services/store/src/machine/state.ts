@@ -165,9 +165,7 @@ export function initialState() {
     /** True while the timer that compacts by age is scheduled. */
     isAging: false,
 
-    /**
-     * The group's revision (`ctx.revision`) at the last call of `jumpIfRecovered`; `null` before the first.
-     */
+    /** The group's revision (`ctx.revision`) at the last `jumpIfRecovered` call; `null` before the first. */
     groupRevision: null as number | null,
 
     /** Number of keys that were deleted by expiring leases in the log entry with this index. */

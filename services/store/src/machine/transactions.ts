@@ -114,8 +114,7 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
   const base = state.revision
   const plan = prepare(state, input, ctx.stateBytesMax)
 
-  // A deletion exempts the whole command from the group's memory limit, which must not let a put slip
-  // through.
+  // A deletion exempts the whole command from the memory limit, which must not let a put slip through.
   if (ctx.isMemoryFull && listLeafSteps(plan).some(isPut)) {
     throw ctx.rejection(
       'memory-full',

@@ -25,9 +25,7 @@ const continuationBytesMax = 3
 interface FolderQuery {
   readonly prefix: Key
 
-  /**
-   * A search term. If it is not empty, the listing contains the matching keys at any depth, and no folders.
-   */
+  /** A search term. Unless it is empty, the listing has the matching keys at any depth, and no folders. */
   readonly text: string
 
   /** The key at which the page starts, in base64url. */

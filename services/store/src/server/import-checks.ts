@@ -39,10 +39,7 @@ export interface Growth {
   /** Total size of the keys alone. */
   readonly keyBytes: number
 
-  /**
-   * A range that the import deletes first, along with the store's whole history; `null` if it deletes
-   * nothing.
-   */
+  /** A range that the import deletes first, along with the store's whole history; `null` for none. */
   readonly replaced: KeyRange | null
 }
 

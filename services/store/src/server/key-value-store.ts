@@ -79,10 +79,7 @@ export class KeyValueStore {
     this.watches = new Watches(node)
   }
 
-  /**
-   * Runs a transaction. If no branch contains a put or a deletion, it is served as a read and bypasses the
-   * log.
-   */
+  /** Runs a transaction. If no branch has a put or deletion, it is served as a read and bypasses the log. */
   async transact(
     call: StoreCall,
     transaction: Transaction,
@@ -118,9 +115,7 @@ export class KeyValueStore {
     return this.node.read((state) => evaluateReadOnly(state, input).base)
   }
 
-  /**
-   * Deletes the first keys of a range, up to the number that one request may change. A dry run only counts.
-   */
+  /** Deletes a range's first keys, up to the number that one request may change. A dry run only counts. */
   async deleteFirst(
     { identity, submit }: StoreCall,
     range: KeyRange,
@@ -136,9 +131,7 @@ export class KeyValueStore {
     return submit.grant({ ...lease, caller: toCaller(identity) })
   }
 
-  /**
-   * Renews a lease. Like a session renewal, it uses `node.submit` to avoid queueing behind client commands.
-   */
+  /** Renews a lease. As for sessions, it uses `node.submit` to avoid waiting behind client commands. */
   async keepAlive(identity: Identity, id: bigint): Promise<LeaseOutcome> {
     return this.node.submit.keepAlive({ id, caller: toCaller(identity) })
   }

@@ -161,9 +161,7 @@ function toKeyValue(
   return hasExplicitLease ? Object.assign(keyValue, { lease: leaseKey(lease) }) : keyValue
 }
 
-/**
- * Returns the cluster time at which a lease will expire unless the group stalls; `null` if it does not exist.
- */
+/** Returns the cluster time at which a lease expires unless the group stalls; `null` if it does not exist. */
 export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
   if (lease === null) return null
 

@@ -1,6 +1,5 @@
 // The REST routes under `/keys/KEY`. Unlike the JSON operations, they take a value as the raw request body,
-// which suits curl. A key's revision serves as its ETag, so `If-Match` and `If-None-Match` make a write
-// conditional.
+// which suits curl. A key's revision is its ETag, so `If-Match` and `If-None-Match` make a write conditional.
 
 import { RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'

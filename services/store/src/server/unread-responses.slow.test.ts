@@ -91,8 +91,7 @@ async function untilStuck({ response }: { readonly response: ServerResponse }): 
 test('a client that does not read its response is disconnected, but an idle watcher is not', async ({
   requests,
 }) => {
-  // With a short `unreadMs` from the start, a slow host would close a connection before it has read the
-  // request.
+  // With a short `unreadMs` from the start, a slow host would close a connection before reading the request.
   const watch = async (prefix: string): Promise<Socket> => {
     const socket = (await requests.watch(prefix)).response.socket as Socket
     is(socket.timeout, patient.unreadMs)

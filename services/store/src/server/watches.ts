@@ -22,9 +22,7 @@ import {
 
 /** A put, or a deletion if `value` is `null`. */
 export interface KeyEvent extends Version {
-  /**
-   * The key's previous version; `undefined` if there was none, it was compacted, or it was not requested.
-   */
+  /** The key's previous version; `undefined` if there was none, or it was compacted or not requested. */
   readonly before: KeyValue | undefined
 }
 
@@ -60,9 +58,7 @@ const batchOverheadBytes = 50
 
 type Node = Pick<ServiceNode<typeof store>, 'replica' | 'waits'>
 
-/**
- * Idle watches with identical ranges. They share one wait, because thousands may be watching the same key.
- */
+/** Idle watches with identical ranges. They share one wait, because thousands may watch the same key. */
 export interface IdleGroup {
   readonly id: string
   readonly watches: Set<Watch>
@@ -94,9 +90,7 @@ export class Watches {
     )
   }
 
-  /**
-   * The state that watches read. Unlike `replica.state`, it remains readable while the replica starts over.
-   */
+  /** The state that watches read. Unlike `replica.state`, it stays readable while the replica starts over. */
   get state(): StoreState {
     return this.#state ?? this.#node.replica.state
   }
@@ -246,9 +240,7 @@ export class Watch {
     this.#isClosed = true
   }
 
-  /**
-   * Wakes an idle watch. `Watches` guarantees that nothing up to and including `revision` has affected it.
-   */
+  /** Wakes an idle watch. `Watches` guarantees that nothing up to and including `revision` affected it. */
   wakeAfter(revision: number): void {
     if (this.#idleGroup === null) return
 
@@ -323,8 +315,7 @@ class EventBatch {
     this.#scannedChanges += 1
     if (!this.#isWanted(change)) return 'skipped'
 
-    // As in etcd, a put that creates a key has no previous value, even if its transaction deleted the key
-    // first.
+    // As in etcd, a put that creates a key has no previous value, even if its transaction deleted it first.
     const hasPrevious = revision > this.#oldestRevision && change.createRevision !== revision
     const before = this.#options.withPrevious && hasPrevious ? this.#readBefore(change, position) : undefined
 

@@ -1,6 +1,5 @@
 // The API for applications that perform jobs with handlers (see ../../runner/applications.ts). An application
-// watches `attempts` to receive runs, calls `renewAttempt` while it works on one, and finally calls
-// `endAttempt`.
+// watches `attempts` for runs, calls `renewAttempt` while it works on one, and then calls `endAttempt`.
 
 import { type Identity, RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'

@@ -153,8 +153,7 @@ export function followRun(initialRun: Run, from: number): Feed<Progress, Readonl
 
     const events: Progress[] = []
     if (run !== undefined && position < run.output.end) {
-      // If all of the output was dropped, `text` is empty, but `end` still tells the client how much it
-      // missed.
+      // If all output was dropped, `text` is empty, but `end` still tells the client how much it missed.
       events.push({ type: 'output', text: outputOf(state, run, position), end: run.output.end })
       position = run.output.end
     }

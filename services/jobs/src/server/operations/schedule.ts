@@ -1,5 +1,4 @@
-// The API for an overview of all jobs: a timeline of past and upcoming runs, totals, and change
-// notifications.
+// The API for the job overview: a timeline of past and upcoming runs, totals, and change notifications.
 
 import type { Scope, Since } from '@quorate/server'
 import { reportNames, strict } from '@quorate/server/conventions'

@@ -1,5 +1,4 @@
-// The read-only operations on locks: listing and inspecting them, validating fencing tokens, and watching for
-// changes.
+// The read-only operations: listing and inspecting locks, validating fencing tokens, and watching changes.
 
 import { pageFields, pageOf } from '@quorate/server'
 import { reportNames, strict } from '@quorate/server/conventions'
