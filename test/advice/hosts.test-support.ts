@@ -1,6 +1,5 @@
 // The harness for tests that follow our recovery advice step by step, as an operator would. It runs replicas
-// with real data directories, and works on them with the real CLI. The advice is listed in
-// docs/internals/advice.md.
+// with real data directories, and works on them with the real CLI. docs/internals/advice.md lists the advice.
 
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'

@@ -15,9 +15,7 @@ function openGroup(hosts: Hosts, machine: ReturnType<typeof defineRows>) {
   })
 }
 
-/**
- * Makes the states diverge, backs up the chosen node, and stops all nodes. Returns the chosen node's rows.
- */
+/** Makes the states diverge, backs up the chosen node, and stops all nodes. Returns that node's rows. */
 async function backUpDifferingNode(hosts: Hosts, chosen: number, file: string): Promise<string[]> {
   // The replicas share this counter, so each of them stores a different row for the same command.
   let calls = 0

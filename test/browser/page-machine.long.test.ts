@@ -1,5 +1,4 @@
-// The State tab of the web page in a real browser, for a user-defined service: the allocator in
-// examples/ipam.
+// The web page's State tab in a real browser, for a user-defined service: the allocator in examples/ipam.
 
 import { DevGroup } from '@quorate/server'
 import type { Page } from 'playwright-core'

@@ -1,5 +1,4 @@
-// The web page in a real browser: navigating to a key in a large store, and from a problem or event to its
-// subject.
+// The web page in a real browser: going to a key in a large store and from a problem or event to its subject.
 
 import { StoreClient } from '@quorate/client'
 import { waitUntil } from '@quorate/test-support/wait-until'

@@ -290,8 +290,7 @@ test('the page shows that somebody else has renewed a lease', async ({ group, sh
   const page = await show('keys/leased')
   const readSeconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
 
-  // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the
-  // key.
+  // The page may show 3,001 seconds: it counts from its last status, which can be older than the key.
   is((await readSeconds()) < 4_000, true)
 
   const caller = { name: 'ann', hasShare: false }
@@ -515,8 +514,7 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   await oldest.waitFor()
   const countRecords = async (): Promise<number> => Number(await rows.first().getAttribute('aria-setsize'))
 
-  // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page leaves some
-  // out.
+  // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page omits some.
   for (let shown = await countRecords(); shown < 5_000; shown = await countRecords()) {
     await Promise.all(Array.from({ length: 250 }, (_, count) => put(context, 'newer', `${count}`)))
     await waitUntil(async () => (await countRecords()) >= Math.min(shown + 250, 5_000))

@@ -142,8 +142,7 @@ test('delay and loss apply as requested, in the requested direction only', async
   await cluster().impair({ delayMs: 20, lossRatio: 0.2 })
   const delayedAndLossy = await measure()
   assert.ok(delayedAndLossy.minMs >= 39, `20 ms each way: ${delayedAndLossy.minMs} ms`)
-  // Each direction loses 20 %, so 36 % of the round trips fail. With 400 packets, 0.1 is four standard
-  // deviations.
+  // Each way loses 20 %, so 36 % of round trips fail. With 400 packets, 0.1 is four standard deviations.
   assert.ok(Math.abs(delayedAndLossy.lostRatio - 0.36) < 0.1, `lost: ${delayedAndLossy.lostRatio}`)
 })
 

@@ -28,9 +28,7 @@ let clients: CpgProgram[]
 const client = (nodeid: number): CpgProgram => clients[nodeid - 1] as CpgProgram
 const allNodes = [1, 2, 3]
 
-/**
- * Opens a quorum handle with the name of the CPG handle, so that one transcript contains the events of both.
- */
+/** Opens a quorum handle with the name of the CPG handle, so that one transcript has the events of both. */
 async function trackQuorum(nodeid: number, group: string): Promise<void> {
   await client(nodeid).call('openQuorum', group)
   await client(nodeid).call('track', group)
@@ -40,9 +38,7 @@ async function trackQuorum(nodeid: number, group: string): Promise<void> {
 const countEvents = (group: string, nodeids: readonly number[]): number[] =>
   nodeids.map((nodeid) => transcript(client(nodeid), group).length)
 
-/**
- * Returns the membership changes. Corosync may form a ring again right away, which counts as one change.
- */
+/** Returns the membership changes. Corosync may form a ring again right away, which counts as one change. */
 const changes = (lines: readonly string[]): string[] =>
   lines
     .filter((line) => /^(confchg|totem)/.test(line))

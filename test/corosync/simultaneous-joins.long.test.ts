@@ -1,6 +1,5 @@
-// Several processes on each node join at the same moment, each with many channels. A process opens its
-// handles on other threads. This is a risk, because the handle tables in Corosync's client libraries are not
-// thread-safe.
+// Several processes on each node join concurrently, each with many channels. A process opens its handles on
+// other threads. This is risky, because the handle tables in Corosync's libraries are not thread-safe.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal } from 'uvu/assert'

@@ -1,6 +1,5 @@
 // If a process hangs (SIGSTOP), the memory of its node's daemon grows. Nothing becomes slower, so nobody
-// would notice. A replica on the same node warns about the process, even if the process belongs to another
-// group.
+// would notice. A replica on the same node warns about the process, even if it belongs to another group.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -17,9 +17,7 @@ const failing = defineMachine({
   version: 1,
   initial: () => ({}),
   reducers: {
-    /**
-     * Stops the replica, because the error's cause is an exhausted stack. Other errors only undo the command.
-     */
+    /** Stops the replica, because the cause is an exhausted stack. Other errors only undo the command. */
     fail() {
       throw new Error('Too deep,\nin a bug', {
         cause: new RangeError('Maximum call stack size exceeded'),

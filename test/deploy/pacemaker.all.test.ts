@@ -152,10 +152,7 @@ async function findJobHost(): Promise<string> {
   return (await a.quorate('job', 'run', 'where', '--wait')).trim()
 }
 
-/**
- * Stands in for quorate-fenced.socket on the first host. Returns the arguments of `quorate` for the next
- * report.
- */
+/** Stands in for quorate-fenced.socket on the first host. Returns the next report's `quorate` arguments. */
 async function receiveAlert(): Promise<string[]> {
   const path = a.node.path('/run/quorate-fenced')
   await using server = createServer().listen({ path, writableAll: true })

@@ -1,5 +1,4 @@
-// Sends the same random requests to a real etcd and to our store, and compares all responses, errors and
-// events.
+// Sends the same random requests to a real etcd and our store, and compares all responses, errors and events.
 //
 // QUORATE_ETCD_REQUESTS sets the number of requests. After changing the requests, run with
 // QUORATE_ETCD_RECORD=1 to record new responses for `npm test`.

@@ -1,5 +1,4 @@
-// `npm start` and `quorate serve --dev` as a visitor uses them: the printed commands, and the tour in a
-// browser.
+// `npm start` and `quorate serve --dev` as visitors use them: the printed commands and the tour in a browser.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

@@ -114,10 +114,7 @@ test('a new group waits for all three hosts, and then continues with two', async
   }
 })
 
-/**
- * Waits until all replicas have reported ten common entries with this step. All their common entries must be
- * equal.
- */
+/** Waits until all replicas report ten common entries with this step. All common entries must be equal. */
 async function compareStates(
   replicas: readonly ReturnType<typeof startReplica>[],
   step: number,

@@ -24,9 +24,7 @@ const [beforeUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/
 const clone = join(temporaryFolder('tutorial'), 'quorate')
 const project = join(clone, '../tickets')
 
-/**
- * Runs commands on the reader's computer. It has the network of node 4, because the tutorial has fixed ports.
- */
+/** Runs commands on the reader's computer. It has node 4's network, because the tutorial has fixed ports. */
 function start(commands: string) {
   const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] }
   const child = cluster.node(4).spawn('sh', ['-ec', commands], { cwd: project, env, detached: true })

@@ -1,5 +1,4 @@
-// The first example of docs/core/versions.md, as printed, on a node whose group switches versions while it
-// runs.
+// The first example of docs/core/versions.md, as printed, on a running node whose group switches versions.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

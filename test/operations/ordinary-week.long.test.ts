@@ -141,15 +141,13 @@ test('a dead host interrupts no work on other hosts, before or after the token t
   }
   const workerDone = application.work({ handler }, { signal: working.signal })
 
-  // Start them one by one, so that their lease renewals are spread out. Some commands try the doomed node
-  // first.
+  // Start them one by one, to spread out their lease renewals. Some commands try the doomed node first.
   for (let index = 0; index < count; index++) {
     const lock = `work-lock-${index}`
     const job = `work-job-${index}`
     const args = ['lock', 'run', lock, ...urls(1 + (index % 3)), '--', 'sh', '-c', gatedCommand('end', lock)]
 
-    // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow
-    // host.
+    // These commands run through the whole test, so the timeout of `exec` would kill them on a slow host.
     const child = cluster.node(2 + (index % 2)).spawn(process.execPath, [...quorate, ...args])
     child.stderr.on('data', (line) => messages.push(`${lock}: ${line}`))
     commands.push(once(child, 'close'))

@@ -53,9 +53,7 @@ async function boot(nodeid: number): Promise<void> {
   startService(nodeid)
 }
 
-/**
- * Runs a command line such as `quorate status` on a host. Returns its exit code, and its output as one line.
- */
+/** Runs a command such as `quorate status` on a host. Returns its exit code, and its output as one line. */
 async function run(nodeid: number, line: string): Promise<{ code: number | null; output: string }> {
   const args = line.split(' ').slice(1)
   const socket = args.includes('--storage') ? [] : ['--url', `unix:${socketOn(nodeid)}`]

@@ -167,8 +167,7 @@ test("one identity cannot take all of a node's handler slots", async () => {
     send(person, 'POST', '/watches/jobs/attempts', {
       handlers: Array.from({ length: count }, (_, index) => `app/${name}${index}`),
     })
-  // An identity may use 50 of the node's 200 slots, so twin's 51st handler is rejected. root has no such
-  // limit.
+  // An identity may use 50 of the node's 200 slots, so twin's 51st handler is rejected. root has no limit.
   const responses = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
 
   await Promise.all(responses.map(({ body }) => body?.cancel()))

@@ -1,5 +1,4 @@
-// Tests `quorate tls` against three in-process nodes that require tokens, with both the CLI and curl as
-// clients.
+// Tests `quorate tls` against three in-process nodes that require tokens, with the CLI and curl as clients.
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -294,8 +294,7 @@ testRule(
     group.cluster.network.partition([[1, 3], [2]])
     await group.cluster.clock.advance(100)
 
-    // The longest leap that the group accepts (R11.9). An entry spreads it before a round can correct it
-    // (R11.13).
+    // The longest accepted leap (R11.9). An entry spreads it before a round can correct it (R11.13).
     group.cluster.leapClock(3, 4900)
     group.replica(3).setLabels(['leapt'])
     for (let ms = 0; ms < 20_000; ms += 100) {

@@ -1,5 +1,4 @@
-// Tests leadership among in-process replicas on a virtual clock. The leader runs the callbacks passed to
-// `whileLeading`.
+// Tests leadership of in-process replicas on a virtual clock. The leader runs the `whileLeading` callbacks.
 
 import { once } from 'node:events'
 import { defineMachine, type Leader, type Term, type Warning } from '@quorate/core'

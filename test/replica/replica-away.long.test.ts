@@ -15,10 +15,7 @@ const folder = temporaryFolder('replica-away')
 
 const retainedEntriesMax = 60
 
-/**
- * The log is so small that replicas store snapshots during the test. They retain `retainedEntriesMax`
- * entries.
- */
+/** The log is so small that replicas store snapshots. They retain `retainedEntriesMax` entries. */
 const limits = { retainedEntriesMax, logBytesMax: 1024 }
 
 let cluster: CorosyncCluster
@@ -42,10 +39,7 @@ async function commit(entries: number): Promise<void> {
   }
 }
 
-/**
- * Commits `entries` while node 3 is down. Returns the index of the snapshot that node 3 then receives, or
- * `null`.
- */
+/** Commits `entries` while node 3 is down. Returns the index of the snapshot it then receives, or `null`. */
 async function snapshotAfter(entries: number, whileDown?: () => Promise<void>): Promise<number | null> {
   await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
   await commit(entries)

@@ -43,10 +43,7 @@ async function assertNothingLost(): Promise<void> {
   for (const writer of writers) await writer.assertKept(replica(1))
 }
 
-/**
- * Makes the disk fail while clients write, and checks that the replica stops with a message that matches
- * `message`.
- */
+/** Fails the disk while clients write, and checks that the replica stops with an error matching `message`. */
 async function failDiskAndAssertStop(nodeid: number, message: RegExp): Promise<void> {
   await Promise.all([startWriter(1), startWriter(nodeid)].map((writer) => writer.confirms(20)))
   await disks.get(nodeid)?.fail()

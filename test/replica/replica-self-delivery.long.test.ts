@@ -76,10 +76,7 @@ async function submit(nodeid: number): Promise<Submitted> {
 const submitMany = (nodeid: number, count: number): Promise<Submitted[]> =>
   Promise.all(Array.from({ length: count }, () => submit(nodeid)))
 
-/**
- * Returns the ids of the commands that a node has delivered in this ring while all three replicas were
- * members.
- */
+/** Returns the ids of the commands a node delivered in this ring while all three replicas were members. */
 function deliveredIn(nodeid: number, ring: string): Set<number> {
   const inRing = listEvents(nodeid, 'delivered').filter(
     (delivery) => delivery.ring === ring && delivery.nodes === '1,2,3',

@@ -1,5 +1,4 @@
-// With the settings of `quorate cluster init`, a group survives a path whose MTU shrinks, as it does in a
-// tunnel.
+// With the settings of `quorate cluster init`, a group survives a path whose MTU shrinks, as in a tunnel.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'

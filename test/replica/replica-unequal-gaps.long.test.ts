@@ -13,9 +13,7 @@ function waitForEvent(counter: Counter, event: string): Promise<void> {
   return counter.waitFor(event, (events) => events.includes(event))
 }
 
-/**
- * Returns node 1's ACKs and node 2's SEENs that were delivered in the old ring, followed by the next view.
- */
+/** Returns node 1's ACKs and node 2's SEENs delivered in the old ring, followed by the next view. */
 function listEndOfRing({ events }: Counter): string[] {
   const viewIndex = events.findIndex((event) => event.startsWith('view'))
   const relevant = /^(ack from 1|seen from 2|view)/

@@ -195,8 +195,7 @@ test('last_man_standing: two of four nodes are not quorate if the other two fail
 })
 
 test('last_man_standing: after half of the nodes failed, three nodes do not commit until the fourth is back', async () => {
-  // Corosync on node 3 starts while the cluster has no quorum. With `wait_for_all`, it then waits for all
-  // nodes.
+  // Corosync on node 3 starts while there is no quorum. With `wait_for_all`, it then waits for all nodes.
   await replica(3).powerOn()
   await untilQuorate(cluster, 3, [1, 2, 3], inquorate)
 

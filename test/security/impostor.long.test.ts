@@ -93,8 +93,7 @@ test('a handle is not used if an impostor has taken the socket after the probe',
     await using impostor = startImpostor()
     const { code, message, calls, leaked } = await open(service)
 
-    // `leaked` is the change in open descriptors. It is -1 because the remote process closed its own
-    // listener.
+    // `leaked` is the change in open descriptors. It is -1 because the remote process closed its listener.
     equal([code, calls.length > 0, leaked], ['CS_ERR_SECURITY', true, -1], `${service}: ${message}`)
     ok(calls.every((name) => name.includes('_initialize')))
     match(message, impostor.identity)

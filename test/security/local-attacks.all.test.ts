@@ -148,10 +148,7 @@ test("while the service is down, root's commands do not fall back to a port that
   is(await a.run('cat /tmp/requests'), '/ready')
 })
 
-/**
- * As the service's user, makes Corosync log a line of shell code to a file. Corosync then exits, and is
- * restarted.
- */
+/** As the service's user, makes Corosync log shell code to a file. Corosync then exits and is restarted. */
 async function injectLine(host: Host, file: string): Promise<void> {
   host.write(
     '/opt/kill-node.cjs',

@@ -14,8 +14,7 @@ export class AdminWorkload implements Workload {
   readonly #revokedTokens: string[] = []
 
   readonly callers: Callers = {
-    // These reads must succeed whatever state the node is in. Their results are only checked against their
-    // schemas.
+    // These reads must succeed in any state of the node. Their results are only checked against schemas.
     viewer: createOperator([readNodeStatus, readMachine, readState, readLog, openWatches]),
     administrator: createOperator([
       (admin, context) => this.#createAndRevokeToken(admin, context),

@@ -19,9 +19,7 @@ import { checkWakeUps } from './wake-ups.ts'
 /** Follows one watch for a while, checking each result. */
 type ReadWatch = (reader: BoardReader, context: CallerContext) => Promise<void>
 
-/**
- * A caller's reader with this index always watches the whole table, which fills a stream's buffers fastest.
- */
+/** A reader with this index always watches the whole table, which fills a stream's buffers fastest. */
 const tableReaderIndex = 2
 
 const catchUpTimeoutMs = 60_000

@@ -49,10 +49,7 @@ export class BoardReader {
     return this.value !== noValue
   }
 
-  /**
-   * The user's token source. The first token expires soon, and the next may belong to a different
-   * organisation.
-   */
+  /** The user's token source. The first token expires soon, and the next may be for another organisation. */
   readonly issueToken = (): string => {
     const org = pickOrg(this.#random)
     this.orgs.push(org)

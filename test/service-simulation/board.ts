@@ -169,9 +169,7 @@ export function evaluate({ name, input }: WatchCall, state: BoardState, org: str
   return hasRows ? new Map(result as Iterable<[string, Card]>) : result
 }
 
-/**
- * Converts a live value to the form that `evaluate` returns, by copying its rows (if any) into a real `Map`.
- */
+/** Converts a live value to the form that `evaluate` returns, by copying any rows into a real `Map`. */
 export function toComparable(value: unknown): unknown {
   const isMapLike = typeof Object(value).get === 'function'
   return isMapLike ? new Map(value as ReadonlyMap<string, unknown>) : value
@@ -186,9 +184,7 @@ export function pickWatch(random: Random, name: WatchName = random.pick(watchNam
   return { name, input: { from, below, rank: random.below(rankCount) } }
 }
 
-/**
- * Returns the input for one command: usually a few small edits, but occasionally a large card for every key.
- */
+/** Returns the input for one command: usually a few small edits, but sometimes a large card for every key. */
 export function pickEdits(random: Random): Edit[] {
   if (random.oneIn(50)) return keys.map((key) => pickLargePut(random, key))
 

@@ -30,10 +30,7 @@ export function cycleThrough<Client>(
   }
 }
 
-/**
- * Returns a `catch` handler that turns service errors with these codes into `null`, and rethrows any other
- * error.
- */
+/** Returns a `catch` handler that turns service errors with these codes into `null`, and rethrows others. */
 export function ignoreErrors(...codes: readonly string[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof ServiceError && codes.includes(error.code)) return null
@@ -54,10 +51,7 @@ export async function readFirst<Item>(stream: AsyncIterable<Item>): Promise<Item
   return undefined
 }
 
-/**
- * Fails the run with an unhandled rejection. Use it where a thrown error would be caught, such as in a job
- * handler.
- */
+/** Fails the run with an unhandled rejection. Use it where a throw would be caught, as in a job handler. */
 export function failSimulation(message: string): void {
   void Promise.reject(new Error(message))
 }

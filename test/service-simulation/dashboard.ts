@@ -21,9 +21,7 @@ const webSocketsMax = 6
 /** Over HTTP, each value may have a connection to every URL. */
 const connectionsMax = 6 * valueCount
 
-/**
- * Each value's retry budget: for the start of a fault, and for every second until the client has recovered.
- */
+/** Each value's retry budget: for the start of a fault, and for every second until the client recovers. */
 const retriesMax = { perFault: 15, perSecond: 4 }
 
 /** A client notices and replaces a silent connection within this time. */
@@ -38,9 +36,7 @@ class CountingNode extends Node {
   }
 }
 
-/**
- * Connections are counted per process, so a dashboard must be the only client in the process that creates it.
- */
+/** Connections are counted per process, so a dashboard must be the only client in its process. */
 export class Dashboard {
   readonly #cluster: ServiceCluster
   readonly #process: ServiceCluster['clock']['current']
@@ -93,12 +89,9 @@ export class Dashboard {
   }
 }
 
-/**
- * Keeps a dashboard open for the rest of the run, and checks every second that it stays within its budget.
- */
+/** Keeps a dashboard open until the run ends, and checks every second that it stays within its budget. */
 export async function checkDashboard({ options, random, signal, run }: CallerContext): Promise<void> {
-  // With several URLs, all streams fail over together. Behind a balancer, each must notice the failure
-  // separately.
+  // With several URLs, streams fail over together. Behind a balancer, each must notice the failure itself.
   const balancerOptions = { ...options, urls: run.cluster.urls('balancer'), webSocket: true }
   const dashboard = new Dashboard(run.cluster, random.oneIn(3) ? options : balancerOptions)
   await dashboard.subscribe(valueCount)

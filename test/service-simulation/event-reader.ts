@@ -50,9 +50,7 @@ export class EventReader {
     return assert.fail('The events have ended without an error')
   }
 
-  /**
-   * Checks that the current stream catches up with the ledger's entries, and that it reported the same ids.
-   */
+  /** Checks that the current stream catches up with the ledger's entries, and reported the same ids. */
   async check(cluster: ServiceCluster, entries: ReadonlyMap<string, string>): Promise<void> {
     await cluster.until('the events catch up', () => !this.#isBehind(entries.size), catchUpTimeoutMs)
 

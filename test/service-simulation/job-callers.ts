@@ -37,9 +37,7 @@ const runIntervalMs = 4_000
 const finishTimeoutMs = 120_000
 const pollIntervalMs = 2_000
 
-/**
- * After a process was paused, the timer that aborts its handler may fire just after the timer of our check.
- */
+/** After a process pause, the timer that aborts its handler may fire just after the timer of our check. */
 const abortGraceMs = 5
 
 /** No worker offers this handler, so the runs of the operator's jobs never execute. */
@@ -166,10 +164,7 @@ export class JobWorkload implements Workload {
     }
   }
 
-  /**
-   * A handler must stop before its lease expires at the node, however long the node's response was in
-   * transit.
-   */
+  /** A handler must stop before its lease expires at the node, however long the response was in transit. */
   async #checkStopsWithinLease(execution: Execution, token: number): Promise<void> {
     const remainingMs = (): number => (this.#leaseExpiriesMs.get(token) ?? 0) - performance.now()
     while (remainingMs() > 0 && execution.status === 'running') await sleep(remainingMs())

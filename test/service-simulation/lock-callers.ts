@@ -1,8 +1,7 @@
 // The workload for `LockClient`. It checks mutual exclusion, that sessions survive faults, and that a holder
 // learns the true outcome of its commands.
 //
-// A fault can take a lock away at any time, so most checks apply only while the holder's lease is still
-// valid.
+// A fault can take a lock away at any time, so most checks apply only while the holder's lease is valid.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -216,9 +215,7 @@ function withSession(action: Action<LockSession>): SimulatedCaller<Simulated> {
   }
 }
 
-/**
- * Concurrent commands of one session overtake each other, so a lost response makes some of them `superseded`.
- */
+/** A session's concurrent commands overtake each other, so a lost response makes some `superseded`. */
 async function holdSeveralLocks(locks: LockClient, context: CallerContext): Promise<void> {
   await Promise.all(Array.from({ length: 4 }, () => holdUncontendedLock(locks, context)))
 }

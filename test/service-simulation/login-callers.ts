@@ -53,8 +53,7 @@ export class LoginWorkload implements Workload {
 
   /** Checks that every command ran as the user who submitted it, and that its reported outcome is true. */
   async check({ cluster }: SimulatedRun): Promise<void> {
-    // Copy the outcomes first, because a command that finishes during the read may be missing from its
-    // result.
+    // Copy the outcomes first, because a command that ends during the read may be missing from its result.
     const sentLetters = [...this.#sentLetters]
     const storedLetters = await cluster.callNode(1, ({ replica }) =>
       (replica as SimulatedReplica).read(({ mail }) => new Map(mail.letters)),
@@ -119,9 +118,7 @@ export class LoginWorkload implements Workload {
     run.count(`letter ${outcome}`)
   }
 
-  /**
-   * Bans a user or moves them to another organisation, and checks that their open calls miss the next letter.
-   */
+  /** Bans a user or changes their organisation, and checks that their open calls miss the next letter. */
   async #revokeAccess({ client, options, random, run }: CallerContext): Promise<void> {
     const user = `eve${this.#nextId()}`
     await using reader = connect<Simulated>(options.urls, { ...options, token: createToken(user) })

@@ -1,6 +1,5 @@
 // The mail service exists to test logins. Each organisation has one mailbox, and users may only read the
-// letters of their own organisation. Tests edit the `Directory` to ban users or to move them to another
-// organisation.
+// letters of their own organisation. Tests edit the `Directory` to ban users or change their organisation.
 
 import { type Caller, defineMachine, Table } from '@quorate/core'
 import { defineService, operationsOf, type User } from '@quorate/server'

@@ -214,9 +214,7 @@ class Clients {
     this.#lastRevision = revision
   }
 
-  /**
-   * A recovery can forget a grant, so two holders may overlap. Their fencing tokens must still order them.
-   */
+  /** A recovery can forget a grant, so two holders may overlap. Their tokens must still order them. */
   async #holdLock(locks: LockClient): Promise<void> {
     const lastToken = this.#lastToken
     await using lock = await locks.acquire('db', { waitMs: 5_000 })

@@ -1,5 +1,4 @@
-// Collects all scenarios. Each tests one client guarantee with the exact sequence of faults that once broke
-// it.
+// Lists all scenarios. Each tests one client guarantee with the exact sequence of faults that once broke it.
 //
 // scenarios.slow.test.ts expects them to pass, while test/services/seeded-faults.all.test.ts expects them to
 // fail on deliberately broken code. seeded-faults.ts and SECURITY.md refer to scenarios by title, so check

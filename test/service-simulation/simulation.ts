@@ -1,6 +1,5 @@
-// The entry point of the service simulation, which runs real clients against real nodes on virtual time. A
-// seed determines the faults and the workloads, each of which exercises and checks one feature. To run many
-// seeds:
+// The service simulation's entry point, which runs real clients against real nodes on virtual time. A seed
+// determines the faults and the workloads, which each exercise and check one feature. To run many seeds:
 //
 //   npm run simulate:services -- --seeds 1000
 

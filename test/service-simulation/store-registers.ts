@@ -82,9 +82,7 @@ export class Registers {
     if (result.verdict !== 'ok') assert.fail(result.explanation)
   }
 
-  /**
-   * A call whose outcome is unknown stays pending in the history, since it may take effect at any later time.
-   */
+  /** A call with an unknown outcome stays pending in the history, since it may take effect at any time. */
   async #callAndRecord(client: string, input: Input, call: () => Promise<Output>): Promise<void> {
     const pending = { client, input, output: unknownOutput, invokedAt: performance.now() } as const
     this.#history.add(pending)

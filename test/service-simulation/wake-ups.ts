@@ -33,10 +33,7 @@ interface Subscription {
   readonly unsubscribe: () => void
 }
 
-/**
- * Opens all of the board's watches on a healthy cluster, and checks that they reflect each command
- * immediately.
- */
+/** Opens the board's watches on a healthy cluster, and checks that they reflect each command immediately. */
 export async function checkWakeUps(cluster: ServiceCluster, commandCount: number): Promise<void> {
   const { random } = cluster
   const nodeid = random.pick(cluster.nodes)

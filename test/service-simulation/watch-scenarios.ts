@@ -166,8 +166,7 @@ export const watchScenarios: Scenarios = {
       assert.equal(snapshots.length, snapshotCount, `The value has changed while ${outage}`)
 
       await cluster.repair()
-      // A simulated host never accepts a connection that was opened while it was off. Such an attempt takes
-      // `deadlineMs`.
+      // A simulated host never accepts a connection opened while it was off. The attempt takes `deadlineMs`.
       await cluster.until('the value is live again', () => live.getSnapshot().isLive, 35_000)
     }
 

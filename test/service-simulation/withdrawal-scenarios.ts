@@ -20,9 +20,7 @@ const acquireMsMax = waitMs + deadlineMs + backoffMsMax
 /** Long enough for a session to survive the outages in these scenarios. */
 const sessionTtlMs = 300_000
 
-/**
- * Opens a client that only knows node 1, so that isolating this node cuts the client off from the majority.
- */
+/** Opens a client that only knows node 1, so that isolating this node cuts it off from the majority. */
 function openClient({ options, firstUrlOnly }: Scene): LockClient {
   return new LockClient({ ...options, urls: firstUrlOnly, deadlineMs })
 }

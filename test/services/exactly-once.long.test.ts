@@ -101,9 +101,7 @@ function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: D
   for (const socket of [client, node]) socket.on('error', () => node.destroy())
 }
 
-/**
- * Node 2's proxy rejects upgrades, so a retried command may switch between a WebSocket and HTTP.
- */
+/** Node 2's proxy rejects upgrades, so a retried command may switch between a WebSocket and HTTP. */
 async function openProxy(node: ClusterNode) {
   const server = createServer((incoming, outgoing) =>
     forward(socketPathFor(node), incoming, outgoing).catch(() => outgoing.destroy()),

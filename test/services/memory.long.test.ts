@@ -22,8 +22,7 @@ let cluster: CorosyncCluster
 let nodes: [Remote<never>, Remote<never>, Remote<never>]
 
 async function start(nodeid: number): Promise<Remote<never>> {
-  // The node that receives the commands has the largest heap, so that its own limit would not protect the
-  // others.
+  // The node that receives the commands has the largest heap, so its own limit would not protect the others.
   const heap = [
     `--max-old-space-size=${nodeid === 1 ? 1024 : 256}`,
     '--max-semi-space-size=16',

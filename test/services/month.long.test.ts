@@ -186,9 +186,7 @@ class Month {
     ])
   }
 
-  /**
-   * Creates leases that nobody renews. Half of them must expire just before a check, and half just after it.
-   */
+  /** Creates leases that nobody renews. Half must expire just before a check, and half just after it. */
   async #abandon(aboutMs: number): Promise<void> {
     const nowMs = this.#cluster.clock.wallMs()
     for (const ttlMs of [aboutMs - toleranceMs, aboutMs + toleranceMs]) {

@@ -2,8 +2,7 @@
 //
 // When an operator puts a value into a node's map (Corosync's CMAP), the test records it here as an offer.
 // The model then reads from the log which changes the group applied, and demands that a rule justifies each
-// one that came from a map. It stays independent of the implementation by ignoring the group's own change
-// counts.
+// one that came from a map. It stays independent of the code by ignoring the group's own change counts.
 
 import { strict as assert } from 'node:assert'
 import type { HistoryRecord, Replica, SettingDetails, SettingValue } from '@quorate/core'

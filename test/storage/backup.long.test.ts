@@ -1,5 +1,4 @@
-// A backup of `quorate serve` on three daemons, taken while clients write. A new group is then started from
-// it.
+// A backup of `quorate serve` on three daemons, taken while clients write. A new group then starts from it.
 
 import { once } from 'node:events'
 import { join } from 'node:path'

@@ -17,10 +17,7 @@ const flags = ['--import', 'tsx', '--conditions=@quorate/source']
 const quorate = [...flags, 'services/quorate/src/main.ts']
 const machineFile = join(root, 'test/storage/poison-machine.ts')
 
-/**
- * Runs a group in another process, submits the poison, and kills the process once a reducer has started on
- * it.
- */
+/** Runs a group in another process, submits the poison, and kills the process once a reducer starts on it. */
 async function poison(folder: string, command: string): Promise<void> {
   const script = `
     import { writeSync } from 'node:fs'

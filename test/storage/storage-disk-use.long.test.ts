@@ -97,10 +97,7 @@ function boundBytes({ retentions = 1, archives = 0 }: Retained): number {
   return log + 2 * snapshotBytes + archives * (log + snapshotBytes + 4 * mebibyte) + 16 * mebibyte
 }
 
-/**
- * Checks that the size stays within the limit and, under load, grows by no more than a segment and a
- * snapshot.
- */
+/** Checks that the size stays within the limit and, under load, grows by at most a segment and a snapshot. */
 async function assertSteady(nodeid: number, retained: Retained): Promise<void> {
   await load(10 * mebibyte)
   const before = diskBytes(nodeid)

@@ -52,8 +52,7 @@ export async function playPhases(phases: readonly Phase[]): Promise<string[]> {
     values: samplesByMinute.map((samples) => samples.get(name) ?? 'stale').join(' '),
   }))
 
-  // promtool cannot print the result of a query, so we assert that no alert fired and parse its error
-  // message.
+  // promtool cannot print a query's result, so we assert that no alert fired and parse its error message.
   const query = {
     expr: `count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[${totalMinutes}m]))`,
     eval_time: `${totalMinutes - 1}m`,

@@ -248,8 +248,7 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
   async 'changes are iterated in order, and leaving the loop ends the iteration'({ map, put }) {
     const lines: string[] = []
     const changes = map.changes(contractKeys)
-    // The iteration starts in the background. Calls run in order, so it has started when this later call
-    // returns.
+    // The iteration starts in the background. Calls run in order, so it has started when this call returns.
     await startRecording(map, contractKeys)
 
     await put('contract.key', 1)

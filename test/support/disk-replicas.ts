@@ -1,5 +1,4 @@
-// Replicas whose disks survive a crash. Each replica is a separate process that runs
-// programs/disk-replica.ts.
+// Replicas whose disks survive a crash. Each is a separate process that runs programs/disk-replica.ts.
 
 import type { Obstacle, QuorumPolicy, Role, Warning } from '@quorate/core'
 import type { ClusterNode, CorosyncCluster } from '@quorate/testkit'
@@ -16,9 +15,8 @@ export interface StatusSummary {
 }
 
 /**
- * Deadline of a write that must fail, because the replica must not form a group. The deadline is long enough
- * that the write would succeed if the replica wrongly formed a group, even if several coordinators had to
- * try.
+ * Deadline of a write that must fail, because the replica must not form a group. It is long enough that the
+ * write would succeed if the replica wrongly formed a group, even if several coordinators had to try.
  */
 const failingWriteDeadlineMs = 1500
 
@@ -96,9 +94,7 @@ export class DiskReplica {
     return this.until(description, (status) => status.primary && status.members.join() === members.join())
   }
 
-  /**
-   * Waits for a status that meets `condition`. `description` completes the error message "Node 1 is not …".
-   */
+  /** Waits until a status meets `condition`. `description` completes the error message "Node 1 is not …". */
   async until(description: string, condition: (status: StatusSummary) => boolean): Promise<StatusSummary> {
     return waitUntil(
       async () => {

@@ -18,10 +18,7 @@ export const libc: Library = new Library({
 const afUnix = 1
 const socketTypes = { stream: 1, datagram: 2 }
 
-/**
- * Returns the descriptor of a socket that is bound to `path`: a file, or an abstract name that starts with
- * NUL.
- */
+/** Returns the descriptor of a socket bound to `path`: a file, or an abstract name that starts with NUL. */
 export function bindSocket(type: keyof typeof socketTypes, path: string): number {
   const fd = libc.native('socket')(afUnix, socketTypes[type], 0)
 

@@ -2,10 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type FileHandle, open } from 'node:fs/promises'
 
-/**
- * Waits for an exclusive lock on a file (flock(1)). The lock lasts until the handle is closed, or the process
- * exits.
- */
+/** Waits for an exclusive file lock (flock(1)). It lasts until the handle is closed or the process exits. */
 export async function lockFile(path: string): Promise<FileHandle> {
   const file = await open(path, 'a', 0o600)
 

@@ -40,10 +40,7 @@ export class UdpLines {
   }
 }
 
-/**
- * After this long without a reply, the missing packets count as lost. Replies are much faster, even on a busy
- * host.
- */
+/** After this long without a reply, packets count as lost. Replies are much faster, even on a busy host. */
 const lostAfterMs = 10_000
 
 /** Result of `measureRoundTrips`. */

@@ -247,9 +247,7 @@ function classify(schema: Schema): Field['kind'] | null {
   return isUnconstrained ? 'any' : null
 }
 
-/**
- * Encodes a value as UTF-8, except that the lone surrogate U+D83D becomes invalid bytes instead of U+FFFD.
- */
+/** Encodes a value as UTF-8, but the lone surrogate U+D83D becomes invalid bytes instead of U+FFFD. */
 export const bytesOf = (value: unknown): Buffer =>
   value === '\ud83d' ? Buffer.of(0xed, 0xa0, 0xbd) : Buffer.from(`${value}`)
 

@@ -11,9 +11,7 @@ interface Line {
 
 const lineLengthMax = 3_000
 
-/**
- * Rejections log up to 11 lines per minute for each identity, and on a slow host a flood spans two minutes.
- */
+/** Rejections log up to 11 lines a minute per identity, and on a slow host a flood spans two minutes. */
 const rejectionLinesMax = 22
 
 export class RecordingLog {
@@ -33,10 +31,7 @@ export class RecordingLog {
     return logger as unknown as DevOptions['log']
   }
 
-  /**
-   * Empties the log. Returns the status of each audit line, or `start` for a line that precedes an
-   * action.
-   */
+  /** Empties the log. Returns each audit line's status, or `start` for a line that precedes an action. */
   takeOutcomes(): (number | 'start')[] {
     const audits = this.lines.splice(0).flatMap(({ audit }) => audit ?? [])
     return audits.map(({ status }) => status ?? 'start')

@@ -78,10 +78,7 @@ export class Relay {
     for (const socket of this.#sockets) socket.pause()
   }
 
-  /**
-   * Resumes after `hang`. Forwards the data that arrived in the meantime, even from clients that have
-   * disconnected.
-   */
+  /** Resumes after `hang`. Forwards the data that arrived meanwhile, even from clients that disconnected. */
   goOn(): void {
     this.#isHanging = false
     for (const socket of this.#sockets) socket.resume()
@@ -94,9 +91,7 @@ export class Relay {
     await once(this.#server, 'close')
   }
 
-  /**
-   * Connects a client to the node. If the client leaves, the node still receives what the client has sent.
-   */
+  /** Connects a client to the node. If the client leaves, the node still receives what it sent. */
   #connect(client: Socket): void {
     const { hostname, port } = this.#target
     const node = connect({ host: hostname, port: Number(port) })

@@ -79,9 +79,7 @@ export class Remote<Event> {
     return this.child.exitCode === null && this.child.signalCode === null
   }
 
-  /**
-   * Calls an operation of the child. If it fails, the error has the name, code and message of the original.
-   */
+  /** Calls an operation of the child. If it fails, the error has the original's name, code and message. */
   call<T>(operation: string, ...args: unknown[]): Promise<T> {
     this.#lastCallId += 1
     const id = this.#lastCallId
@@ -94,10 +92,7 @@ export class Remote<Event> {
     })
   }
 
-  /**
-   * Waits until the events meet `condition`. If that takes too long, throws an error that shows the last
-   * events.
-   */
+  /** Waits until the events meet `condition`. On a timeout, throws an error that shows the last events. */
   async waitFor(description: string, condition: (events: readonly Event[]) => boolean): Promise<void> {
     await waitUntil(
       () => condition(this.events),

@@ -1,5 +1,4 @@
-// Replicas on the nodes of a cluster, and clients that write to their registers. Each replica has its own
-// process.
+// Replicas on a cluster's nodes, and clients that write to their registers. Each replica has its own process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -43,10 +42,7 @@ export async function allUpToDate(replicas: readonly ReplicaProcess[]): Promise<
   )
 }
 
-/**
- * Waits until all replicas have caught up. Returns the distinct digests of their contents: only one if they
- * agree.
- */
+/** Waits until all replicas catch up. Returns their distinct content digests: only one if they agree. */
 export async function digests(replicas: readonly ReplicaProcess[]): Promise<string[]> {
   const allDigests = await Promise.all(replicas.map(fetchDigest))
   return [...new Set(allDigests)]

@@ -5,9 +5,7 @@
 /** True in `npm test` without arguments. */
 export const isSample: boolean = process.env['QUORATE_TEST_SAMPLE'] === '1'
 
-/**
- * When sampling, returns `count` evenly spaced cases, starting with the first. Otherwise returns all cases.
- */
+/** When sampling, returns `count` evenly spaced cases, starting with the first. Otherwise returns all. */
 export function takeSample<Case>(cases: readonly Case[], count: number): readonly Case[] {
   if (!isSample || cases.length <= count) return cases
 

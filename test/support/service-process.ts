@@ -81,9 +81,7 @@ export class ServiceProcess implements ControlledProcess {
     this.#child.kill('SIGTERM')
   }
 
-  /**
-   * Sends a signal. After SIGKILL, waits for the exit, and the service stays down until `start` is called.
-   */
+  /** Sends a signal. After SIGKILL, waits for the exit, and the service stays down until `start`. */
   async kill(signal: NodeJS.Signals): Promise<void> {
     if (signal === 'SIGKILL') {
       clearTimeout(this.#restartTimer)

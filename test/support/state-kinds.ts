@@ -64,9 +64,7 @@ const wideText = (length: number): string => '€'.padEnd(length, '.')
 
 let nextPropertyId = 0
 
-/**
- * Returns an object with unique property names. No other kind of value exceeds its estimated size by more.
- */
+/** Returns an object with unique property names. No other value exceeds its estimated size by more. */
 function uniqueObject(): Record<string, number> {
   const entries = Array.from({ length: 15 }, () => [`k${nextPropertyId++}`, 0])
   return Object.fromEntries(entries)

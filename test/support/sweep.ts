@@ -68,10 +68,7 @@ export const oddNumbers: readonly number[] = [Number.NaN, Infinity, -Infinity, 0
 /** Numbers that a field may accept, but that overflow a Node.js timer or any sum. */
 export const largeNumbers: readonly number[] = [2 ** 31, Number.MAX_SAFE_INTEGER]
 
-/**
- * The durations that may be 0. For all others, 0 can only be a mistake, such as a timeout that every run
- * exceeds.
- */
+/** The durations that may be 0. For all others, 0 is a mistake, such as a timeout that every run exceeds. */
 const zeroableDurations: readonly string[] = [
   // No waiting.
   'waitMs',
@@ -92,10 +89,7 @@ const zeroableDurations: readonly string[] = [
   'untilMs',
 ]
 
-/**
- * Returns whether a field must reject a number. Fields that accept fractions or infinity say so in their
- * sweep.
- */
+/** Whether a field must reject a number. Fields that accept fractions or infinity say so in their sweep. */
 export function isSenseless(value: number, field: string, isDuration = field.endsWith('Ms')): boolean {
   if (value !== 0) return !Number.isSafeInteger(value) || value < 0
 
@@ -152,9 +146,7 @@ export class Faults {
     this.#faults.set(fault, { values: [...values, value], example })
   }
 
-  /**
-   * @throws {Error} if there are faults, or so few cases that the sweep's list of fields must be incomplete
-   */
+  /** @throws {Error} if there are faults, or so few cases that the sweep's field list must be incomplete */
   assertNone(casesMin: number): void {
     const lines = [...this.#faults].map(([fault, { values, example }]) =>
       `${fault} ${inspect(values, { breakLength: Infinity, compact: true })} ${example}`.trim(),

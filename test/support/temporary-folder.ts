@@ -12,8 +12,7 @@ export function afterDeath(script: string, ...args: readonly string[]): void {
   const watcher = spawn('sh', ['-c', `read -r _; ${script}`, 'sh', ...args], {
     detached: true, // Otherwise a signal to this process's group would kill the watcher as well.
     stdio: ['pipe', 'ignore', 'ignore'],
-    // The watcher must not inherit QUORATE_TEST_RUN, because the test runner kills all processes that have
-    // it.
+    // The watcher must not inherit QUORATE_TEST_RUN, because the test runner kills all processes with it.
     env: { PATH: process.env['PATH'] },
   })
 

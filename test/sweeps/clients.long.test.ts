@@ -27,10 +27,7 @@ test.before(async () => {
 
 test.after(() => stage.close())
 
-/**
- * The values for a call. `text` and `number` return the odd value for one field, and plain values for all
- * others.
- */
+/** A call's values. `text` and `number` return the odd value for one field, and plain ones for the rest. */
 interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
   readonly session: LockSession
   readonly signal: AbortSignal

@@ -81,9 +81,7 @@ function buildRequest({ field }: Case, value: unknown, name: string): Parts {
   return { ...parts, body: { ...body, spec: { ...work, ...cron, ...spec } } }
 }
 
-/**
- * Returns the error of a rejected or failed request. Statuses such as 404 and 409 count as accepted input.
- */
+/** Returns a rejected or failed request's error. Statuses such as 404 and 409 count as accepted input. */
 const readRejection = ({ status, body }: HttpResponse): string | null =>
   status < 500 && ![400, 403].includes(status) && body?.error?.code !== 'no-such-route'
     ? null
@@ -170,9 +168,7 @@ const findValues = (response: unknown, name: string): unknown[] =>
     ? Object.entries(response).flatMap(([key, value]) => (key === name ? [value] : findValues(value, name)))
     : []
 
-/**
- * Maps each write to the read that shows its effect. The read takes its input from the write and its result.
- */
+/** Maps each write to the read that shows its effect. Its input comes from the write and its result. */
 const readings: Readonly<Record<string, string>> = {
   '/keys/{*}': '/keys/{*}',
   '/commands/jobs/put': '/queries/jobs/get',

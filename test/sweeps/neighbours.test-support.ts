@@ -8,9 +8,7 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, timeouts } from '../../services/quorate/src/program.test-support.ts'
 import { service } from '../../services/quorate/src/serve.ts'
 
-/**
- * A marker in foreign names and values. The sweep never sends it, so a response that contains it is a leak.
- */
+/** A marker in foreign names and values. The sweep never sends it, so a response containing it is a leak. */
 export const secret = 'hushed'
 
 /** Each name is used for a key, a lock, a session, a job and a handler. */
@@ -108,9 +106,7 @@ export class Neighbours {
     await this.call(token, 'commands/locks/acquire', { session, id: 'held', wants, value: text })
   }
 
-  /**
-   * Creates foreign resources of every kind, so that every watch has something to report. Returns their name.
-   */
+  /** Creates foreign resources of all kinds, so every watch has something to report. Returns their name. */
   async stir(): Promise<string> {
     this.#stirCount += 1
     const name = `other/${secret}${this.#stirCount}`

@@ -176,9 +176,7 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   ok(responses.length > routes.length)
 }
 
-/**
- * Changes foreign things, and waits until every open stream has sent something since, if only a heartbeat.
- */
+/** Changes foreign things, and waits until each open stream has sent something since, if only a heartbeat. */
 async function stirStreams(): Promise<void> {
   const streams = responses.filter(({ stream }) => stream !== null)
   if (streams.length === 0) return

@@ -57,9 +57,7 @@ export async function begin(
   return response
 }
 
-/**
- * Like `begin`, but also reads a JSON body. Any other body is discarded, since it may be an endless stream.
- */
+/** Like `begin`, but also reads a JSON body. Any other body is discarded, since it may be endless. */
 export async function send(...args: Parameters<typeof begin>): Promise<HttpResponse> {
   const response = await begin(...args)
   const status = response.statusCode ?? 0

@@ -10,9 +10,7 @@ import { combineServices, defineService, limitGarbage, openNode, operationsOf } 
 import { z } from 'zod'
 import { createParts } from '../../services/quorate/src/serve.ts'
 
-/**
- * `load` is the fraction of time that the node is busy, and `memory` its live objects and buffers in MiB.
- */
+/** `load` is the fraction of time the node is busy, and `memory` its live objects and buffers in MiB. */
 export type Question = 'load' | 'memory'
 
 const rowCount = 2_000
@@ -134,8 +132,7 @@ for (const name of ['ann', 'bob', 'cat', 'dan']) {
 }
 
 // Over TCP loopback, the kernel would buffer megabytes of each unread response on the node's behalf. A Unix
-// socket buffers little, like a real network. The leading NUL makes the socket abstract, so it leaves no
-// file.
+// socket buffers little, like a real network. The leading NUL makes it abstract, so it leaves no file.
 const path = `\0quorate-stalls-${randomUUID()}`
 await forwardConnections(path, node.app.server, 'connection')
 await forwardConnections(`${path}-http2`, node.app.server, 'http2')

@@ -293,8 +293,7 @@ async function readCatalogue(url: string): Promise<Catalogue> {
     const isLongPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
     const isStream = /^\/(watches|events)\b/.test(template)
 
-    // A route that is generated from a service's operation may also have a GET form. Only its POST form
-    // counts.
+    // A route generated from a service's operation may also have a GET form. Only its POST form counts.
     const isGenerated = isOperation({ method: 'POST', template })
     const mightStall = !isGenerated || (method === 'POST' && (isLongPoll || isStream))
     if (!mightStall) continue

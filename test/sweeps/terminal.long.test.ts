@@ -1,5 +1,4 @@
-// Runs every command that reads data on a real terminal, while all stored strings try to control that
-// terminal.
+// Runs every command that reads data on a real terminal, while all stored strings try to control it.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -28,10 +28,7 @@ ${ids.map((id) => `  node {\n    nodeid: ${id}\n    ring0_addr: 10.0.0.${id}\n  
 
 let lastToken = 0
 
-/**
- * Waits until the application has held its lock on each of these hosts. A lost state would lower the fencing
- * token.
- */
+/** Waits until the application has held its lock on each host. A lost state would lower the fencing token. */
 async function acquireLockOn(...hostIds: number[]): Promise<void> {
   for (const id of hostIds) {
     const response = await untilOutput(id, 'curl -sS -XPOST http://127.0.0.1:3000/report', /fencingToken/)

@@ -1,6 +1,5 @@
 // Runs the commands of docs/operations/deploy.md, exactly as written, on hosts with Debian 12, its systemd,
-// and the Debian package. Each suite continues with the cluster that the previous one left, so their order
-// matters.
+// and the Debian package. Each suite continues with the previous one's cluster, so their order matters.
 
 import './install.ts'
 import './security.ts'

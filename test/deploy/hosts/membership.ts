@@ -89,9 +89,7 @@ test('two hosts join at the same time, through different hosts', async () => {
   await waitForLists('1,3,6,7', 4)
 })
 
-/**
- * Makes host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both.
- */
+/** Makes host 4 remove itself and rejoin with this node id, while host 3 lacks the first network, or both. */
 async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promise<void> {
   await cluster.partition([[1, 2, 4], [3]])
   if (lost === 'both links') await setSecondNetwork(3, 'down')

@@ -1,5 +1,4 @@
-// Day-two operations for a user's service on three hosts: a bad build, a new host, and the removal of the
-// package.
+// Day-two operations for a user's service on three hosts: a bad build, a new host, and removing the package.
 
 import { is, match, not } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'

@@ -68,8 +68,7 @@ test("the hosts return to the group's CA", async () => {
 
   await untilReady()
 
-  // A node issues its certificate once its replica has the group's CA, so its port opens a moment after it is
-  // ready.
+  // A node issues its certificate once it has the group's CA, so its port opens just after it is ready.
   await waitUntil(async () => /^ok +peers /m.test(await doctor()), doctor)
 })
 

@@ -1,6 +1,5 @@
-// Two hosts without Pacemaker, as in a small Proxmox cluster, and a third one with corosync-qnetd. They run
-// Quorate and a user's service with the `votequorum` policy. Each test follows the advice that Quorate
-// prints.
+// Two hosts without Pacemaker, as in a small Proxmox cluster, and a third with corosync-qnetd. They run
+// Quorate and a user's service with the `votequorum` policy. Each test follows Quorate's advice.
 
 import { is, match, not, ok } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'

@@ -1,5 +1,4 @@
-// The hosts that the suites of one test file share, and the functions that run the code blocks of a page on
-// them.
+// The hosts that the suites of one test file share, and the functions that run a page's code blocks on them.
 
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -68,10 +67,7 @@ export async function addSecondAddress(id: number): Promise<void> {
   is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
 }
 
-/**
- * Cuts a host off from the network 10.0.1.0/24, or connects it again. Packets to a wrong MAC address are lost
- * silently.
- */
+/** Cuts a host off from 10.0.1.0/24, or reconnects it. Packets to a wrong MAC address are lost silently. */
 export async function setSecondNetwork(id: number, state: 'up' | 'down'): Promise<void> {
   const setNeighbour = async (from: number, to: number): Promise<void> => {
     const mac = `02:00:00:00:0${state === 'up' ? 0 : 1}:0${to}`
@@ -153,10 +149,7 @@ export const listRuns = async (job: string): Promise<string[]> =>
     ([, status]) => `${status}`,
   )
 
-/**
- * Starts a command as a job on one host, and waits until it runs. On the other hosts, the job exits
- * immediately.
- */
+/** Starts a command as a job on one host, and waits until it runs. On other hosts, it exits immediately. */
 export async function startJob(
   name: string,
   hostName: string,
@@ -244,10 +237,7 @@ async function waitForOutput(commands: Block | undefined, { text, like }: Block)
   })
 }
 
-/**
- * Replaces everything that varies between runs: hashes, numbers, column widths, and which node
- * leads.
- */
+/** Replaces everything that varies between runs: hashes, numbers, column widths, and which node leads. */
 const maskVariableParts = (output: string): string =>
   output
     .replaceAll(/[0-9a-f]{64}/g, '0')
@@ -280,9 +270,7 @@ export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app
 /** Index of the first block in section 2 of deploy.md, which opens the hosts to the network. */
 export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
 
-/**
- * Runs a command as a job. Returns the exit code and the combined output of `quorate job run`.
- */
+/** Runs a command as a job. Returns the exit code and the combined output of `quorate job run`. */
 export async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {
   await putJob('probe', { command, ...fields })
   const { code, stdout, stderr } = await host(1).exec('quorate job run probe --wait')

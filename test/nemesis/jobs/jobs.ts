@@ -1,6 +1,5 @@
-// The jobs that the nemesis schedules, one for each policy. Their commands and handlers do nothing but append
-// lines to the *record*, a file outside the cluster that shows what really ran. record.ts describes its
-// format.
+// The jobs that the nemesis schedules, one for each policy. Their commands and handlers only append lines to
+// the *record*, a file outside the cluster that shows what really ran. record.ts describes its format.
 
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

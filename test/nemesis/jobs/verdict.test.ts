@@ -37,9 +37,7 @@ interface Case {
   readonly spec?: JobSpec
   readonly runs?: readonly RunInfo[]
 
-  /**
-   * Each line has a run, an attempt, a token, a time in seconds, and then `begins`, `works` or an exit code.
-   */
+  /** Each line has a run, an attempt, a token, a time in seconds, and `begins`, `works` or an exit code. */
   readonly record?: readonly string[]
 
   readonly suspensions?: readonly Suspension[]

@@ -33,9 +33,7 @@ test('it is a violation if two clients believe that they hold a lock at the same
   ])
 })
 
-/**
- * Checks a history in which owners acquire and release one lock in turn. The token is `null` for a release.
- */
+/** Checks a history in which owners acquire and release one lock in turn. A release has a `null` token. */
 function checkSteps(...steps: readonly (readonly [owner: string, token: number | null])[]): string {
   const history = new History()
 

@@ -70,9 +70,7 @@ export class Clients {
     }
   }
 
-  /**
-   * Pauses the clients of these nodes once their pending operations finish, and resumes all other clients.
-   */
+  /** Pauses the clients of these nodes once their pending operations finish, and resumes all others. */
   setIdleNodes(nodes: readonly number[]): void {
     this.#idleNodes = nodes
   }

@@ -1,6 +1,5 @@
-// Sends the model's requests to one node. Most of them use etcd's gRPC API through a third-party client. Puts
-// of new keys go through our own `StoreClient` instead, whose connections we break at random to exercise its
-// retries.
+// Sends the model's requests to one node. Most use etcd's gRPC API through a third-party client. Puts of new
+// keys go through our own `StoreClient` instead, whose connections we break at random to test its retries.
 
 import { Client, type ClientDuplexStream, credentials, status } from '@grpc/grpc-js'
 import { StoreClient } from '@quorate/client'

@@ -1,5 +1,4 @@
-// Each test breaks one of the store's guarantees in an otherwise correct history. The verdict must name the
-// violation.
+// Each test breaks one guarantee in an otherwise correct history. The verdict must name the violation.
 
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'

@@ -1,5 +1,4 @@
-// Reads the code blocks of a page in docs. The marks after the opening fence say what the test does with a
-// block:
+// Reads a docs page's code blocks. The marks after the opening fence say what the test does with a block:
 //
 //   file=PATH   write this file on every host
 //   node=N      run the commands on this host; node=all: on all hosts concurrently; node=each: in turn

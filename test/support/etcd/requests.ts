@@ -51,9 +51,7 @@ export class Requests {
     this.#revisions = revisions
   }
 
-  /**
-   * Returns a method and its request. The request never blocks, and its response does not depend on timing.
-   */
+  /** Returns a method and request. The request never blocks, and its response does not depend on timing. */
   next(): MethodCall {
     return this.#pickWeighted<MethodCall>([
       [24, () => ['KV/Put', this.put()]],
@@ -200,8 +198,7 @@ export class Requests {
       [1, () => ({ key: base64('a/'), range_end: base64('a0') })],
       [1, () => ({ key: base64('\0'), range_end: openEnd })],
       [1, () => ({ key: this.#key(), range_end: openEnd })],
-      // Never send an empty end. etcd treats it as open, whereas our store follows proto3 and treats it as
-      // absent.
+      // Never send an empty end. etcd reads it as open, but our store follows proto3 and treats it as absent.
       [1, () => ({ key: this.#key(), range_end: this.#key() || openEnd })],
     ])
   }

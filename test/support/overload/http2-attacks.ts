@@ -82,9 +82,7 @@ function encodeMessage(bytes: Uint8Array, declaredLength = bytes.length): Buffer
   return concat(Buffer.of(0), encodeUint(declaredLength), bytes)
 }
 
-/**
- * Encodes successive calls to one method. `send`, `end` and `reset` apply to the call that was opened last.
- */
+/** Encodes successive calls to one method. `send`, `end` and `reset` apply to the call opened last. */
 class CallEncoder {
   readonly #headerBlock: Buffer
 

@@ -425,9 +425,7 @@ class Attacker {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  /**
-   * Clients that read can keep a node busy for minutes, so their attacks do not wait for it to become idle.
-   */
+  /** Clients that read can keep a node busy for minutes, so their attacks do not wait until it is idle. */
   #canStopEarly(deadlineMs: number): boolean {
     const { reads, isHttp2, isWebSocket } = this.#attack
     if (reads === 'nothing') return false

@@ -29,9 +29,7 @@ export function changesOf({ events }: CmapProgram, tracking: string): Change[] {
 const formatValue = (value: CmapValue | undefined): string =>
   value === undefined ? '-' : `${value.type} ${value.value} (${value.length})`
 
-/**
- * Returns the changes that a tracking has reported, one per line: `MODIFY a.b: uint8 1 (1) → uint8 2 (1)`.
- */
+/** Returns the changes that a tracking reported, one per line: `MODIFY a.b: uint8 1 (1) → uint8 2 (1)`. */
 export function transcript(program: CmapProgram, tracking: string): string[] {
   return changesOf(program, tracking).map(
     ({ event, key, oldValue, value }) => `${event} ${key}: ${formatValue(oldValue)} → ${formatValue(value)}`,

@@ -5,9 +5,7 @@ import type { CmapChanges, CmapValue } from '@quorate/cmap-config'
 import type { ClusterNode } from '@quorate/testkit'
 import { Remote } from '../remote.ts'
 
-/**
- * Events of programs/config-map.ts. `name` names a map, and `tracking` names a subscription to its changes.
- */
+/** Events of programs/config-map.ts. `name` names a map, and `tracking` a subscription to its changes. */
 export type ConfigMapEvent =
   | ({ type: 'changes'; tracking: string } & CmapChanges)
   | { type: 'iterated'; tracking: string }

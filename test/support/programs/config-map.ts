@@ -20,9 +20,7 @@ import { hangLimitMs } from '../wait-until.ts'
 const maps = new Map<string, Cmap>()
 const trackings = new Map<string, Tracking>()
 
-/**
- * The processes that `killAfter` will kill, by the name of the tracking. `reports` counts down to the kill.
- */
+/** The processes that `killAfter` will kill, by tracking name. `reports` counts down to the kill. */
 const pendingKills = new Map<string, { readonly pid: number; reports: number }>()
 
 const map = (name: string): Cmap => named(maps, name)

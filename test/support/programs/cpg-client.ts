@@ -48,10 +48,7 @@ function formatConfchg({ members, left, joined }: CpgConfchg): string {
   return ['confchg', formatNodeids(members), ...departures, ...arrivals].join(' ')
 }
 
-/**
- * Formats an event as a line: `confchg 1 2 +2 JOIN`, `totem 1 2 3`, `quorum 1 2 3 yes`, or the text of a
- * message.
- */
+/** Formats an event: `confchg 1 2 +2 JOIN`, `totem 1 2 3`, `quorum 1 2 3 yes`, or a message's text. */
 function formatEvent(event: CpgEvent): string {
   switch (event.type) {
     case 'confchg':

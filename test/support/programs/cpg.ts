@@ -164,9 +164,7 @@ const cpgOperations = {
     reactions.set(`${name} ${text}`, () => report({ type: dispatch(), name }))
   },
 
-  /**
-   * Multicasts `response` from within the delivery of `text`, or as soon afterwards as the daemon accepts it.
-   */
+  /** Multicasts `response` during the delivery of `text`, or as soon afterwards as the daemon accepts it. */
   respondOn(name: string, text: string, response: string) {
     reactions.set(`${name} ${text}`, () => void mcastWithRetry(name, Buffer.from(response)))
   },

@@ -34,9 +34,7 @@ Library.prototype.callOnThread = async function (name, ...args) {
 const countDescriptors = (): number => readdirSync('/proc/self/fd').length
 
 serve({
-  /**
-   * Opens and closes a handle. Returns the outcome, the library calls and the number of leaked descriptors.
-   */
+  /** Opens and closes a handle. Returns the outcome, the library calls and a count of leaked descriptors. */
   async open(service: keyof typeof handleClasses) {
     calls = []
     const descriptorsBefore = countDescriptors()

@@ -35,9 +35,7 @@ serve({
     )
   },
 
-  /**
-   * Joins and leaves a group while the daemon keeps pausing. Returns the node id and the configured nodes.
-   */
+  /** Joins and leaves a group while the daemon keeps pausing. Returns the node id and configured nodes. */
   async join(daemonPid: number) {
     hangAfterEachHandle(daemonPid)
 

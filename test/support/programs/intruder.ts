@@ -8,8 +8,7 @@ import { serve } from '../remote.ts'
 
 const { machine } = service
 
-// `submit` normally accepts only the names of reducers. Make it accept every name, even Quorate's own
-// `$settle`.
+// `submit` normally accepts only reducer names. Make it accept every name, even Quorate's own `$settle`.
 Object.assign(machine.functions.reducers, { has: () => true })
 
 /** Set by `join`, which the test calls first. */

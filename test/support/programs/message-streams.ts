@@ -54,10 +54,7 @@ function handleEvent(event: TransportEvent, reportedBytesMin: number): void {
   if (shouldTransfer) transfer(bytes)
 }
 
-/**
- * Transfers the memory of a message away from this thread, as `postMessage` can. Does nothing if it cannot be
- * transferred.
- */
+/** Transfers a message's memory away from this thread, as `postMessage` can. Does nothing if it cannot. */
 function transfer(bytes: Uint8Array): void {
   try {
     structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] })

@@ -4,10 +4,7 @@
 import { Worker } from 'node:worker_threads'
 import { serve } from '../remote.ts'
 
-/**
- * Code that starts tsx in the worker thread. Empty under the test runner, whose loader is active in all
- * threads.
- */
+/** Code that starts tsx in the worker. Empty under the test runner, whose loader covers all threads. */
 const loader = process.execArgv.includes('tsx')
   ? `(await import('${import.meta.resolve('tsx/esm/api')}')).register()`
   : ''

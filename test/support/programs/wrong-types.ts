@@ -76,9 +76,7 @@ async function call(target: object, name: string, args: readonly unknown[]): Pro
   if (name === 'changes') await result.return()
 }
 
-/**
- * Recognizes our own errors. Those from koffi and the JavaScript engine do not say which argument is wrong.
- */
+/** Recognizes our own errors. Those of koffi and the JavaScript engine do not say which argument is wrong. */
 const isHelpful = ({ message }: Error): boolean => /must .*\(got |cannot hold/s.test(message)
 
 const classNameOf = (target: object): string =>
