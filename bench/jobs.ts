@@ -174,10 +174,7 @@ async function measurePageP99Ms(client: LineProgram, startMs: number, durationMs
   return p99Us / 1000
 }
 
-/**
- * Waits for the `count` jobs that were due at the given times, and returns how many seconds late each
- * started.
- */
+/** Waits for the `count` jobs due at the given times, and returns how many seconds late each started. */
 async function waitForStarts(
   { client, startLog }: Setup,
   count: number,

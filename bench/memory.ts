@@ -24,9 +24,7 @@ interface Effort {
   readonly warmUpCommits: number
 }
 
-/**
- * Replicas are expected to grow until the retained log reaches its size limit, which takes this many commits.
- */
+/** Replicas should grow until the retained log reaches its size limit, which takes this many commits. */
 const commitsUntilLogIsFull = Math.ceil(defaultReplicaLimits.retainedBytesMax / commandBytes)
 
 const thorough: Effort = {

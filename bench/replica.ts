@@ -208,9 +208,7 @@ async function measureGapMs(
   return gapMs
 }
 
-/**
- * Measures how fast an empty replica receives the state, and how much that delays commits on another node.
- */
+/** Measures how fast an empty replica receives the state, and how that delays commits on another node. */
 async function measureTransfers({ cluster, members, effort, progress }: Setup): Promise<Row[]> {
   await members.kill(victimId)
   progress(`Filling the state with ${stateMegabytes} MB ...`)

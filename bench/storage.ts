@@ -162,10 +162,7 @@ function buildRestartRows(kind: LogKind, trials: readonly RestartTimes[]): Row[]
   ]
 }
 
-/**
- * Measures storing a large table, restoring it after a restart, and sending it to a replica that lost its
- * disk.
- */
+/** Measures storing a large table, restoring it after a restart, and sending it to a wiped replica. */
 async function measureLargeTable(
   cluster: CorosyncCluster,
   folder: string,

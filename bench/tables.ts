@@ -151,9 +151,7 @@ async function measureSnapshot(name: string, office: BoxOffice, entries: number)
   ]
 }
 
-/**
- * The snapshot goes through a file, because keeping it in memory would add work for the garbage collector.
- */
+/** The snapshot goes through a file, because keeping it in memory would burden the garbage collector. */
 async function measureRestore(office: BoxOffice): Promise<Row[]> {
   const fd = openSync(join(temporaryFolder('bench'), 'snapshot'), 'w+')
   try {

@@ -33,14 +33,10 @@ const efforts: Efforts<Effort> = {
   smoke: { trials: 1, warmUpMs: 50, throughputMs: 50, roundTripMs: 50 },
 }
 
-/**
- * Messages of at least this size are never packed, so they are not measured again with packing turned off.
- */
+/** Messages of at least this size are never packed, so they are not measured again with packing off. */
 const unpackedBytesMin = 16 * 1024
 
-/**
- * The warm-ups avoid the garbage collections of 30 to 100 ms that V8 runs about 8 s and 17 s after startup.
- */
+/** The warm-ups avoid the garbage collections of 30 to 100 ms that V8 runs about 8 and 17 s after startup. */
 const idleEfforts: Efforts<{ readonly warmUpMs: number; readonly measureMs: number }> = {
   thorough: { warmUpMs: 20_000, measureMs: 20_000 },
   quick: { warmUpMs: 11_000, measureMs: 5000 },

@@ -94,8 +94,7 @@ async function upgradeNode(group: Group, nodeid: number): Promise<WriterStats> {
   await group.member(nodeid).stop()
   await group.start(nodeid, { version: 2 })
 
-  // The group only switches versions a few rounds after the last restart, and the writer must not miss that
-  // pause.
+  // The group switches versions a few rounds after the last restart, and the writer must not miss that pause.
   if (nodeid === nodeids.at(-1)) await writer.call('untilSwitched')
   await sleep(afterRestartMs)
 

@@ -120,9 +120,7 @@ async function runTrial(clients: Clients, measureMs: number): Promise<Trial> {
   }
 }
 
-/**
- * Replaces the open watches with those that `watchCommand` opens, if any, and measures writes at both rates.
- */
+/** Replaces the open watches with those from `watchCommand`, if any, and measures writes at both rates. */
 async function measureWrites(
   { writer, watcher }: Clients,
   watchCommand: string,

@@ -50,10 +50,7 @@ export async function buildDeb(folder: string): Promise<string> {
   return join(folder, name)
 }
 
-/**
- * Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the bundled CLI in
- * build/quorate.
- */
+/** Fills a folder with debian/, the package's Node.js in debian/node, and the CLI bundle in build/quorate. */
 export async function buildProgram(source: string): Promise<void> {
   await installNode(source)
 
@@ -117,10 +114,7 @@ function replaceBuiltinImports(code: string): string {
   })
 }
 
-/**
- * Copies the documentation with its paths, because messages name pages by path, and the pages link to each
- * other.
- */
+/** Copies the docs with its paths, because messages name pages by path, and pages link to each other. */
 function copyPages(folder: string): void {
   const pages = ['docs', 'packages', 'services'].flatMap((parent) => pathsBelow(parent, '.md'))
   for (const page of ['README.md', 'SECURITY.md', ...pages]) {

@@ -1,5 +1,4 @@
-// The command line of `npm run simulate`: each mode prints one JSON object, and no argument is silently
-// ignored.
+// The command line of `npm run simulate`: each mode prints one JSON object, and no argument is ignored.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -9,10 +9,7 @@ import { Checkpoint } from './test/checkpoint.ts'
 import { isCheck, isSlow, needsCorosync, noTests, playsSample, selectTests, type Tier } from './test/files.ts'
 import { type RunOptions, runTests } from './test/run.ts'
 
-/**
- * Debian packages that the long tests need. A test compares the C headers in `-dev` packages with our
- * prototypes.
- */
+/** Debian packages for the long tests. A test compares the headers in `-dev` packages with our prototypes. */
 const forLongTests = [
   'chromium',
   'nginx-light',
@@ -81,8 +78,7 @@ async function installPrerequisites(mode: Mode, files: readonly string[]): Promi
 function setEnvironment(mode: Mode): void {
   process.env['QUORATE_TEST_SAMPLE'] = mode === 'sample' ? '1' : '0'
 
-  // The fast tests download nothing. With this variable, each of their processes would first parse all
-  // certificates.
+  // The fast tests download nothing. With this variable, each process would first parse all certificates.
   if (!isLong(mode)) delete process.env['NODE_EXTRA_CA_CERTS']
 
   if (mode === 'all') {

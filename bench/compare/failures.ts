@@ -92,9 +92,7 @@ async function measureLeaderCrash(
   return { failoverS, rejoinS, catchUpS }
 }
 
-/**
- * Adds each system's restart times to `run.results`. Returns an extra row that compares Quorate's two times.
- */
+/** Adds each system's restart times to `run.results`. Returns an extra row comparing Quorate's two times. */
 export async function measureRestarts(run: Run): Promise<Row[]> {
   const { shipped, effort, results, progress } = run
 

@@ -122,9 +122,7 @@ export class Installation {
     await Promise.all(exits)
   }
 
-  /**
-   * Starts a node's daemon and then its server, as systemd would. Does not wait for the server to be ready.
-   */
+  /** Starts a node's daemon and then its server, as systemd would. Does not wait until the server is up. */
   async restart(node: ClusterNode): Promise<void> {
     const isQuorate = this.token !== undefined
     if (isQuorate) await node.daemon.start()
@@ -149,8 +147,7 @@ function configureCorosync(conf: CorosyncConf, overrides: InstallationOptions['t
   conf.set('totem.interface.0.linknumber', 0)
   conf.set('totem.interface.0.knet_ping_interval', pingIntervalMs)
 
-  // The limits must be high because no system compacts its history during a run, and one client makes all
-  // puts.
+  // The limits must be high because no system compacts its history in a run, and one client makes all puts.
   conf.set('quorate.store.bytesPerClientMax', gibibyte)
   conf.set('quorate.limits.stateBytesMax', 2 * gibibyte)
 }

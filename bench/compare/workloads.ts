@@ -1,9 +1,6 @@
 // The systems that are compared, their workloads, and the results that the benchmark reports.
 
-/**
- * Title of each system in tables and plots. The names of its rows start with its key, as in
- * `etcd_write_1_ms`.
- */
+/** Title of each system in tables and plots. Its row names start with its key, as in `etcd_write_1_ms`. */
 export const systemTitles = {
   client: 'Quorate, own client',
   grpc: 'Quorate, gRPC',

@@ -1,6 +1,5 @@
 // Simulates a crowd of open web pages and lock clients, spread across all nodes. The crowd sends real
-// requests but does not parse the responses, because that would take CPU time from the nodes on the same
-// host.
+// requests but does not parse the responses, which would take CPU time from the nodes on the same host.
 //
 // The command `open` creates the clients' sessions once. After that, `join` and `leave` connect and
 // disconnect the whole crowd.

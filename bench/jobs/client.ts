@@ -1,5 +1,4 @@
-// The client process for the `jobs` benchmark. It schedules the jobs, and imitates a web page that shows
-// them.
+// The client process for the `jobs` benchmark. It schedules the jobs, and imitates a web page showing them.
 //
 // Usage: client.ts JOB_COMMAND OPERATOR_SOCKET_URL NODE_URL...
 

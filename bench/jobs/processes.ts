@@ -1,5 +1,4 @@
-// Starts the processes of the `jobs` benchmark: the servers, the client, and the plain shells that serve as a
-// baseline.
+// Starts the processes of the `jobs` benchmark: the servers, the client, and plain shells as a baseline.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -68,9 +67,7 @@ function lowerHelperPriority(server: LineProgram): void {
   for (const pid of helperPids) spawnSync('chrt', ['--rr', '--pid', jobPriority, pid])
 }
 
-/**
- * Returns how many seconds plain shells on the server nodes need to run `jobCommand` `count` times in total.
- */
+/** Returns how many seconds plain shells on the servers need to run `jobCommand` `count` times in total. */
 export async function timeBareShells(
   cluster: BenchmarkCluster,
   jobCommand: string,

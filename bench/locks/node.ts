@@ -24,9 +24,7 @@ replica.admin.tune({ limits: { retainedEntriesMax: 16 } })
 await replica.ready({ deadlineMs: 60_000 })
 await node.listen(servicePort, '0.0.0.0')
 
-/**
- * Opens sessions, and divides `locks` locks evenly among them. Returns the number of locks that are now held.
- */
+/** Opens sessions, and divides `locks` locks evenly among them. Returns the number of locks now held. */
 async function holdLocks(sessions = 1, locks = 1): Promise<number> {
   // All sessions belong to one client, which must be allowed to use the whole service.
   await submit.$settings({ sessionsPerClientMax: sessions, bytesPerClientMax: defaultSettings.bytesMax })

@@ -1,5 +1,4 @@
-// Tracks one kind of memory, such as the heap, over time for a process on each node, and estimates its
-// growth.
+// Tracks one kind of memory, such as the heap, over time for a process per node, and estimates its growth.
 
 import type { Row } from '../../scripts/bench/bench.ts'
 import { median, row } from '../support/results.ts'

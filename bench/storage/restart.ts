@@ -1,6 +1,5 @@
 // Measures how long a replica takes to restart with a long log. The replica is the only voter, on the
-// in-memory network. `fill` writes the log, and `open` then times a restart from it. Both print one line of
-// JSON.
+// in-memory network. `fill` writes the log, and `open` then times a restart from it. Both print a JSON line.
 //
 // Usage: restart.ts fill|open DATA_DIRECTORY COMMAND_COUNT LOG_KIND
 

@@ -7,8 +7,7 @@ const tmpfsType = 0x01021994
 /**
  * Creates a temporary folder on a real disk.
  *
- * @throws {Error} if temporary files are kept in memory, where syncs are free and the results would be
- * meaningless
+ * @throws {Error} if temporary files are kept in memory, where syncs are free and the results meaningless
  */
 export function createDiskFolder(): string {
   const folder = temporaryFolder('bench')

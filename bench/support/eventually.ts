@@ -4,9 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 const pollIntervalMs = 5
 
-/**
- * This timeout is only meant to catch hangs. It is generous because tests run the benchmarks on busy hosts.
- */
+/** This timeout only catches hangs. It is generous because tests run the benchmarks on busy hosts. */
 export const timeoutMs = 300_000
 
 /**

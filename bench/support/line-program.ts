@@ -19,9 +19,7 @@ export type Priority = readonly string[]
 
 export const normalPriority: Priority = []
 
-/**
- * False without the necessary permission, and during `npm run test:all`, where it would starve other tests.
- */
+/** False without the required permission, and during `npm run test:all`, where it would starve tests. */
 export const canUseRealTime: boolean =
   process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', ['--rr', '99', 'true']).status === 0
 
@@ -31,9 +29,7 @@ export const canUseRealTime: boolean =
  */
 export const highestPriority: Priority = canUseRealTime ? ['chrt', '--rr', '99'] : normalPriority
 
-/**
- * Describes `highestPriority`. Benchmarks print it next to the versions of the software that they measure.
- */
+/** Describes `highestPriority`. Benchmarks print it next to the versions of the software they measure. */
 export const schedulingClass: string = canUseRealTime ? highestPriority.join(' ') : 'as any other process'
 
 export function withPriority(priority: Priority, commandLine: CommandLine): CommandLine {
@@ -46,9 +42,7 @@ export function sourceCommand(source: URL, ...args: readonly string[]): CommandL
   return [process.execPath, ...process.execArgv, fileURLToPath(source), ...args]
 }
 
-/**
- * Returns a command line that runs `quorate`: from source if this process does, and otherwise from the build.
- */
+/** Returns a command line that runs `quorate`: from source if this process does, or else from the build. */
 export function quorateCommand(...args: readonly string[]): CommandLine {
   const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
   return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
@@ -89,8 +83,7 @@ export class LineProgram {
     const [executable, ...args] = withPriority(priority, commandLine)
     this.#child = node.spawn(executable, args)
 
-    // Unlike readline's own iterator, `on` never pauses the pipe. A server would stall if nobody read its
-    // log.
+    // Unlike readline's own iterator, `on` never pauses the pipe. A server stalls if nobody reads its log.
     this.#lines = on(createInterface(this.#child.stdout), 'line', { close: ['close'] })
     this.#closed = once(this.#child, 'close')
     this.#child.stderr.on('data', (chunk: Buffer) => {

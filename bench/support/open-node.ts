@@ -4,10 +4,7 @@ import { type NodeOptions, type OpenNode, openNode, type Service } from '@quorat
 import { openStorage } from '@quorate/storage'
 import { relaxedHttpLimits } from './bench-cluster.ts'
 
-/**
- * Opens a node on this host's Corosync, with `path` as its data directory and without authentication or
- * logging.
- */
+/** Opens a node on this host's Corosync, with `path` as its data directory and no authentication or logs. */
 export async function openBenchmarkNode<M extends Machine>(
   service: Service<M>,
   group: string,

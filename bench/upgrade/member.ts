@@ -1,6 +1,5 @@
 // Runs one replica for the `upgrade` benchmark. Version 1 of its machine stores people by their full name,
-// and version 2 splits every name in two. A version 2 process keeps running version 1 until the whole group
-// switches.
+// and version 2 splits every name in two. A version 2 process runs version 1 until the whole group switches.
 //
 // Usage: member.ts DATA_DIRECTORY 1|2
 
@@ -81,8 +80,7 @@ const options = {
   storage: await openStorage({ path }),
 }
 
-// In a version 2 process, `replicaV1` is the same replica as `replicaV2`, but with the old version's
-// interface.
+// In a version 2 process, `replicaV1` is the same replica as `replicaV2`, with the old version's interface.
 const replicaV2 = version === '2' ? await openReplica({ ...options, machine: v2 }) : null
 const replicaV1 = replicaV2?.previous ?? (await openReplica({ ...options, machine: v1 }))
 await replicaV1.ready()

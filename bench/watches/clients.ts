@@ -100,9 +100,7 @@ async function measureLiveCpuMs(): Promise<number> {
   return await measureCpuMsPerChange(() => once(emitter, 'change'))
 }
 
-/**
- * Returns the CPU time that this process needs to change one row under `widePrefix` and receive the update.
- */
+/** Returns the CPU time this process needs to change one row under `widePrefix` and receive the update. */
 async function measureCpuMsPerChange(nextUpdate: () => Promise<unknown>): Promise<number> {
   // Skip the initial rows.
   await nextUpdate()

@@ -31,9 +31,7 @@ function splitUnion(type: Type | undefined): readonly Type[] {
   return type.isUnionType() ? type.getTypes() : [type]
 }
 
-/**
- * A breadth-first search from the public exports, through members, type arguments, parameters and results.
- */
+/** Searches breadth-first from the public exports through members, type arguments, parameters and results. */
 class SignalSearch {
   readonly #checker: Checker
   readonly #calls: SignalCalls = { bare: new Set(), inOptions: new Set() }

@@ -51,10 +51,7 @@ function omitDescriptions(schema: Schema): Schema {
   return { ...schema, properties: Object.fromEntries(fields) }
 }
 
-/**
- * These watches yield changes of rows. The OpenAPI document describes one row, and cannot tell it from a
- * value.
- */
+/** These watches yield row changes. OpenAPI describes one row and cannot tell it from a value. */
 const rowWatches = ['/watches/locks/locks']
 
 /** The declarations of a service's methods, keyed by `commands`, `queries` and `watches`. */
@@ -137,8 +134,7 @@ class TypeWriter {
   format(schema: Schema, { isField = false } = {}): string {
     if (schema.title === undefined) return this.#formatBody(schema)
 
-    // In a field, the description may be the field's rather than the type's, so any other use takes
-    // precedence.
+    // In a field, the description may be the field's rather than the type's, so any other use wins.
     if (!isField || !this.#named.has(schema.title)) this.#named.set(schema.title, schema)
 
     // We do not need the body yet, but must collect the named types within it.

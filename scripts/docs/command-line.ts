@@ -3,9 +3,7 @@
 import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
 import { createQuorate } from '../../services/quorate/src/program.ts'
 
-/**
- * Matches the connection options in a command's help. Most commands share them, so the page lists them once.
- */
+/** Matches the connection options in a help text. Most commands share them, so the page lists them once. */
 const connection = /\nConnection:\n(?: .*\n)+/
 
 export async function describeCommandLine(): Promise<string> {
@@ -51,8 +49,7 @@ let documented: Promise<Documented[]> | undefined
 
 /** Returns `quorate` and all commands below it, except for hidden ones. */
 export function listCommands(): Promise<Documented[]> {
-  // The tree is cached, because each `createQuorate` would add the examples to the shared `serve` command
-  // again.
+  // The tree is cached, because each `createQuorate` would add the examples to the shared `serve` again.
   documented ??= createTree().then((root) => flattenTree(root, 'quorate'))
   return documented
 }

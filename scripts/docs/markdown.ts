@@ -4,10 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 
-/**
- * Returns the TypeScript examples of all pages as modules, by file name: README.md.1.ts is the first of
- * README.md.
- */
+/** Returns all pages' TypeScript examples as modules, by file name: README.md.1.ts is README.md's first. */
 export function readCodeBlocks(): Record<string, string> {
   const modules: Record<string, string> = {}
 

@@ -50,9 +50,7 @@ function formatDefault({ name, default: value }: Setting): string {
   return mebibytes >= 1 && Number.isInteger(mebibytes * 2) ? `${value} (${mebibytes}Mi)` : `${value}`
 }
 
-/**
- * @param labelNames returns a metric's labels, which /metrics shows only once the metric has values
- */
+/** @param labelNames returns a metric's labels, which /metrics shows only once the metric has values */
 export async function describeMetrics(
   url: string,
   labelNames: (name: string) => readonly string[],
@@ -92,9 +90,7 @@ choose the jobs, give the token prefixes with \`--jobs\`.
 ${formatTable(head, await readRows('/metrics/jobs'))}`
 }
 
-/**
- * Groups the rows by applying `findGroup` to their first cells, and returns a heading and a table for each.
- */
+/** Groups rows by applying `findGroup` to their first cells, and returns a heading and a table for each. */
 function formatGroups(head: string[], rows: string[][], findGroup: (cell: string) => string): string[] {
   const groups = new Map<string, string[][]>()
   for (const row of rows) {

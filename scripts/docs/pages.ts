@@ -5,9 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, wri
 import { dirname, extname, join, relative } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 
-/**
- * Captures the target of a link into the repository. It also matches code, so that links in code are skipped.
- */
+/** Captures the target of a link into the repository. It also matches code, to skip links in code. */
 const codeOrLink = /^ *```.*?^ *```|`[^`\n]*`|\]\((?!\w+:|#)([^)#\s]+)/gms
 
 const languages: Readonly<Record<string, string>> = { '.ts': 'ts', '.yml': 'yaml', '.service': 'ini' }
@@ -19,9 +17,7 @@ export function writePages(folder: string): void {
     writeFileSync(join(folder, page), text)
   }
 
-  /**
-   * Adds a link's target to the site, and returns its path there. The build reports targets that are missing.
-   */
+  /** Adds a link's target to the site, and returns its path there. The build reports missing targets. */
   const publish = (path: string): string => {
     if (!existsSync(join(root, path))) return `${path}.md`
 

@@ -15,9 +15,7 @@ import {
 } from 'typescript/unstable/sync'
 import { wrapType } from './wrap-type.ts'
 
-/**
- * Returns whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`.
- */
+/** Whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
 export const isPublic = (entryPoint: string): boolean =>
   !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged|util)\b|^quorate\b/.test(entryPoint)
 

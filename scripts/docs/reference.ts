@@ -11,9 +11,7 @@ import { describeErrors } from './errors.ts'
 import { describeMetrics, describeSettings } from './node.ts'
 import { describePublicApi } from './public-api.ts'
 
-/**
- * Opens a group of one node. Unlike a `DevGroup`, it has a node list, and so all settings of a real cluster.
- */
+/** Opens a one-node group. Unlike a `DevGroup`, it has a node list, and so all settings of a real cluster. */
 async function openListedNode() {
   const node = await openNode(service, {
     group: 'reference',

@@ -1,5 +1,4 @@
-// Breaks the compiler's one-line types into indented lines, so that a changed field changes one line of a
-// diff.
+// Breaks the compiler's one-line types into indented lines, so a changed field changes one line of a diff.
 
 const widthMax = 120
 

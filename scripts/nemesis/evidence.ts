@@ -19,8 +19,7 @@ export function keepEvidence({ result, evidence }: RunReport): string {
 /**
  * Checks the history in a folder against its final state, as the run did, and returns the violations.
  *
- * @throws {Error} the folder is not from a run with `--service registers`, or no replica returned the final
- * state
+ * @throws {Error} the folder is not from a run with `--service registers`, or no replica gave the final state
  */
 export function judgeEvidence(folder: string): string[] {
   if (!existsSync(join(folder, finalStateFile))) {

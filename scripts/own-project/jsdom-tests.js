@@ -1,5 +1,4 @@
-// Tests of a web page, as a user writes them. They run unchanged in the jsdom environments of jest and
-// vitest.
+// Web page tests, as a user writes them. They run unchanged in the jsdom environments of jest and vitest.
 //
 // Jest resolves imports as for a browser, but has neither `fetch` nor `TextEncoder`. Vitest resolves them as
 // for Node.js, but replaces globals such as `Uint8Array`.

@@ -35,15 +35,10 @@ const modules = program
   .filter((source) => source.symbol && !isForeign(source.symbol) && isImportable(source))
 const named = new Set([...exported, ...modules.flatMap(({ symbol }) => listExports(symbol))])
 
-/**
- * The user has these packages. Pino and Fastify appear only in the user's own logger and hand-written routes.
- */
+/** The user has these packages. Pino and Fastify appear only in the user's logger and hand-written routes. */
 const userPackages = /^(typescript|@types\/node|zod|pino|fastify[^/]*)\//
 
-/**
- * Returns the name that a declaration needs. The compiler writes out an alias that its module does not
- * export.
- */
+/** Returns the name that a declaration needs. The compiler writes out an alias that is not exported. */
 function findName({ aliasSymbol, symbol }) {
   const module = findSource(aliasSymbol)?.symbol
   if (module && listExports(module).includes(aliasSymbol)) return aliasSymbol
@@ -56,8 +51,7 @@ const isHidden = ({ name, valueDeclaration: declaration }) =>
 
 /**
  * Yields the types that `type` leads to, as `[path, type, isInput]`. An input is a value that the user
- * writes, and so infers nothing from. Each step into a parameter turns an output into an input, and vice
- * versa.
+ * writes, and so infers nothing from. Each step into a parameter swaps inputs and outputs.
  */
 function* follow(path, type, isInput) {
   const isReference = type.objectFlags & ts.ObjectFlags.Reference

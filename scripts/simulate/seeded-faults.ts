@@ -28,9 +28,7 @@ interface SeededFaultsOptions {
   readonly json: boolean
 }
 
-/**
- * Prints which seed, or which test, notices each fault. A fault that nothing notices sets the exit code 1.
- */
+/** Prints which seed, or which test, notices each fault. A fault that nothing notices sets exit code 1. */
 export async function playSeededFaults({ faults, jobs, json }: SeededFaultsOptions): Promise<void> {
   const selected = seededFaultNames.filter((fault) => faults.length === 0 || faults.includes(fault))
   const results = await play(selected, jobs, (detection) => {
@@ -54,10 +52,7 @@ interface Detection {
   /** Description of the violation, or `null`. */
   readonly violation: string | null
 
-  /**
-   * `'seed'` if a seed notices the fault. Otherwise the path of a test that notices it, or `null` if there is
-   * none.
-   */
+  /** `'seed'` if a seed notices the fault. Otherwise the path of a test that notices it, or else `null`. */
   readonly shownBy: string | null
 }
 
@@ -127,9 +122,7 @@ const settings: readonly (readonly [RegExp, SettingChoice])[] = [
   [/stranger/, { strangers: 2 }],
 ]
 
-/**
- * Small groups are fast, and show the same faults. Settings that a fault does not need would only hide it.
- */
+/** Small groups are fast and show the same faults. Settings that a fault does not need would only hide it. */
 function chooseSetting(fault: string): SettingChoice {
   const plain: SettingChoice = { policy: 'majority', operator: 'asked', upgrade: false, strangers: 0 }
   const special = settings.find(([pattern]) => pattern.test(fault))?.[1]

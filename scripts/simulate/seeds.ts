@@ -58,9 +58,7 @@ function* splitIntoJobs({ seeds, from, choice, fault }: SeedsOptions): Generator
   }
 }
 
-/**
- * Adds a result to the total. Returns its violations to print, of which there are at most `shownMax` overall.
- */
+/** Adds a result to the total. Returns its violations to print, at most `shownMax` overall. */
 export function addResult(
   total: Total,
   { runs, steps, waiting, violations, events }: SeedsResult,

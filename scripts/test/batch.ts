@@ -34,9 +34,7 @@ export interface FileResult {
 }
 
 export interface BatchOptions {
-  /**
-   * Timeout of each test or hook. It also limits the time before a file's first test, and after its last one.
-   */
+  /** Timeout of each test or hook. It also limits the time before a file's first test and after its last. */
   readonly timeoutMs: number
 
   /** Once it has fired, no further process starts. */

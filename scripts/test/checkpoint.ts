@@ -7,10 +7,7 @@ import type { Tier } from './files.ts'
 
 type Verdict = 'passed' | 'failed'
 
-/**
- * Returns the commit of a repository; `null` if it has uncommitted changes, or if `folder` is not a
- * repository.
- */
+/** Returns a repository's commit; `null` if it has uncommitted changes, or `folder` is not a repository. */
 function findCommit(folder: string): string | null {
   const git = (...args: string[]) => spawnSync('git', args, { cwd: folder, encoding: 'utf8' })
   const head = git('rev-parse', 'HEAD')
@@ -28,9 +25,7 @@ export class Checkpoint {
   /** Where the results are stored. Each line has a verdict and the path of a test file. */
   readonly path: string
 
-  /**
-   * The test files that passed or failed in earlier runs. A file that failed and then passed is in both sets.
-   */
+  /** The test files that passed or failed earlier. A file that failed and then passed is in both sets. */
   readonly earlier: Readonly<Record<Verdict, Set<string>>> = { passed: new Set(), failed: new Set() }
 
   readonly #folder: string
@@ -54,10 +49,7 @@ export class Checkpoint {
     }
   }
 
-  /**
-   * Does nothing if the working tree has changed during the run, because the result may then not be the
-   * commit's.
-   */
+  /** Does nothing if the working tree changed during the run, because the result may not be the commit's. */
   add(verdict: Verdict, files: readonly string[]): void {
     if (files.length === 0 || findCommit(this.#folder) !== this.#commit) return
     appendFileSync(this.path, files.map((file) => `${verdict} ${file}\n`).join(''))

@@ -114,10 +114,7 @@ function packageExports() {
   )
 }
 
-/**
- * An esbuild plugin: leaves dependencies where they are installed, and lets `import.meta.url` name the source
- * file.
- */
+/** An esbuild plugin: leaves dependencies in place, and lets `import.meta.url` name the source file. */
 const keepLocations = {
   name: 'keep-locations',
   setup({ onLoad, onResolve, resolve }) {

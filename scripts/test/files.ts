@@ -65,9 +65,7 @@ export const isSlow = (file: string): boolean => file.endsWith('.slow.test.ts')
 export const playsSample = (file: string): boolean =>
   readTestCode(file).has(join(root, 'test/support/sample.ts'))
 
-/**
- * Returns whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can.
- */
+/** Whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can. */
 export function startsDaemons(file: string): boolean {
   return [...readTestCode(file)].some(
     ([path, text]) => /\bcluster(Test|Unavailable)\(/.test(text) && !path.endsWith('cluster-test.ts'),
@@ -126,9 +124,7 @@ function needsOwnProcess(file: string): boolean {
 /** Captures a relative import, or else the name of a module in test/support. */
 const testImport = /(?:from|import) '(?:(\.[^']*)|@quorate\/test-support\/(.*))'$/gm
 
-/**
- * Returns the source of a test file, and of the test code that it imports directly or indirectly, by path.
- */
+/** Returns the source of a test file and of the test code that it imports directly or indirectly, by path. */
 function readTestCode(file: string): Map<string, string> {
   const sources = new Map<string, string>()
   const paths = new Set([join(root, file)])

@@ -1,6 +1,5 @@
 // Module hooks for the processes of a test run. They load the files that `compile.mjs` has compiled, and
-// `strict-uvu.js` in place of `uvu`.
-// https://nodejs.org/api/module.html#customization-hooks
+// `strict-uvu.js` in place of `uvu`. https://nodejs.org/api/module.html#customization-hooks
 
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'

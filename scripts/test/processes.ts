@@ -2,8 +2,7 @@
 // Searching for children would miss orphans, and searching for a process group would miss processes that
 // started a new session.
 //
-// The search also finds clusters that were not closed, because a process runs in each of their network
-// namespaces.
+// The search also finds unclosed clusters, because a process runs in each of their network namespaces.
 
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -34,10 +33,7 @@ export function markProcesses(): string {
   return mark
 }
 
-/**
- * Returns a mark for a part of a run, and the environment that gives it to a process. Such a process also has
- * `mark`.
- */
+/** Returns a mark for part of a run, and the environment that sets it. Such a process also has `mark`. */
 export function markPart(mark: string): { readonly mark: string; readonly env: NodeJS.ProcessEnv } {
   // A slash would make the part look like a run within this run (hooks.mjs).
   const partMark = `${mark}-${randomUUID()}`
@@ -67,9 +63,7 @@ export async function waitForExit(mark: string, limitMs: number): Promise<Runnin
   }
 }
 
-/**
- * Kills all processes with this mark: SIGTERM first, so that they can clean up, and SIGKILL after `graceMs`.
- */
+/** Kills all processes with this mark: SIGTERM first, so they can clean up, and SIGKILL after `graceMs`. */
 export async function killProcesses(mark: string, graceMs = 10_000): Promise<void> {
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     for (const { pid } of markedProcesses(mark)) killIfAlive(pid, signal)

@@ -63,9 +63,7 @@ export class Report {
     this.#failures.push(problem)
   }
 
-  /**
-   * Prints the slowest files, what was skipped or omitted, all failures and, as the last line, the counts.
-   */
+  /** Prints the slowest files, what was skipped or omitted, all failures and finally the counts. */
   summarize(omitted?: string): Counts {
     clearInterval(this.#progress)
 

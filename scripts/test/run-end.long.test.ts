@@ -23,10 +23,7 @@ test('a file may take longer than the timeout, as long as its tests keep finishi
   match(await outputOf(startRun(10_000, 'many-slow')), /\n12 passed, 0 failed\n$/)
 })
 
-/**
- * Waits until the fixture has started its daemon. Returns the mark with which `markedProcesses` finds the
- * run.
- */
+/** Waits until the fixture has started its daemon. Returns the mark for `markedProcesses`. */
 async function waitForDaemon(run: ChildProcess): Promise<string> {
   const mark = `${process.env['QUORATE_TEST_RUN'] ?? ''}/${run.pid}-`
   await waitUntil(() => markedProcesses(mark).some(({ command }) => command === 'sleep 300'))

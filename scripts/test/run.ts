@@ -36,9 +36,7 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   const report = new Report(files.length)
   const recordings: Promise<void>[] = []
 
-  /**
-   * Files count as passed only once their processes have exited. Otherwise, a resumed run would hide a leak.
-   */
+  /** Files count as passed only once their processes have exited, or a resumed run would hide a leak. */
   async function record(passed: readonly string[], batchMark: string): Promise<void> {
     const leftovers = await waitForExit(batchMark, leftoversMs)
     if (leftovers.length === 0 && !interrupted.aborted) checkpoint?.add('passed', passed)
@@ -90,14 +88,11 @@ async function schedule(
   const daemons = runBatches(daemonQueue, cores, run)
   if (!areQuick) await daemons
 
-  // After that, there is one more worker than there are cores, because tests spend some of their time
-  // waiting.
+  // After that, there is one more worker than there are cores, because tests spend some time waiting.
   await Promise.all([runBatches(queue, 1, run), daemons.then(() => runBatches(queue, cores, run))])
 }
 
-/**
- * Also names earlier failures, because a test that passes only at its second try has still found something.
- */
+/** Also names earlier failures, because a test that passes only at its second try still found something. */
 function describeEarlierRuns({ earlier: { passed, failed }, path }: Checkpoint): string | undefined {
   if (passed.size + failed.size === 0) return undefined
 
@@ -119,9 +114,7 @@ async function runBatches(
   await Promise.all(Array.from({ length: concurrency }, work))
 }
 
-/**
- * Returns a signal that aborts when the run is interrupted. An interruption also kills the run's processes.
- */
+/** Returns a signal that aborts when the run is interrupted. That also kills the run's processes. */
 function handleInterruption(mark: string): AbortSignal {
   const interruption = new AbortController()
   const interrupt = (): void => {

@@ -24,10 +24,7 @@ function exitAfterTests() {
   })
 }
 
-/**
- * Tells `report.ts` which test is about to run, because a test in an endless loop cannot report anything
- * later.
- */
+/** Tells `report.ts` which test is about to run, because a test in an endless loop cannot report later. */
 async function announce(description, work) {
   if (!isTestFile) return work()
 

@@ -29,9 +29,7 @@ const fillMarkerKey = 'filled'
 
 const probeIntervalMsMin = 5
 
-/**
- * The probe interval grows with the elapsed time, because pending probes would otherwise swamp a slow system.
- */
+/** The probe interval grows over time, because pending probes would otherwise swamp a slow system. */
 const probeIntervalRatio = 0.005
 
 function smallKey(index: number): string {

@@ -1,5 +1,4 @@
-// The client driver for ZooKeeper, built on node-zookeeper-client. Each key is a znode directly below the
-// root.
+// The ZooKeeper client driver, built on node-zookeeper-client. Each key is a znode directly below the root.
 
 import { connect as connectSocket } from 'node:net'
 import { text } from 'node:stream/consumers'

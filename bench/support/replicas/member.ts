@@ -21,9 +21,7 @@ export interface MemberSettings {
   /** The data directory, or `null` to keep everything in memory. */
   readonly storagePath: string | null
 
-  /**
-   * True if the state has a table of seats. The log then retains few entries, so that joiners get a snapshot.
-   */
+  /** True if the state has a seats table. The log then keeps few entries, so that joiners get a snapshot. */
   readonly seats: boolean
 
   /** False to run without the direct channel, which lets replicas bypass Corosync's ring. */

@@ -46,9 +46,7 @@ export class Members {
     return this.call<CallStats>(nodeid, `load ${callers} ${durationMs}`)
   }
 
-  /**
-   * Writes through all replicas concurrently, with `callers` on each. Returns the total commits per second.
-   */
+  /** Writes through all replicas concurrently, with `callers` on each. Returns total commits per second. */
   async measureTotalRate(callers: number, durationMs: number): Promise<number> {
     const stats = await Promise.all(
       this.#nodeids.map((nodeid) => this.measureWrites(nodeid, callers, durationMs)),

@@ -1,5 +1,4 @@
-// Measures the memory use of a process. The current process can also be measured after a forced garbage
-// collection.
+// Measures a process's memory use. The current process can also be measured after a forced GC.
 
 import { readFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'

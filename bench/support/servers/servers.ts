@@ -26,9 +26,7 @@ export interface ServerSystem {
   /** Writes a server's configuration into `folder`, and returns the command line that runs the server. */
   prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): CommandLine
 
-  /**
-   * Starts a client, and waits until the servers respond. Defaults to the client in ../clients/ for `name`.
-   */
+  /** Starts a client, and waits for the servers. Defaults to the client in ../clients/ for `name`. */
   connect?(cluster: BenchmarkCluster, token: string | undefined): Promise<LineProgram>
 }
 

@@ -26,9 +26,7 @@ export async function call(url) {
   return value
 }`
 
-/**
- * Creates a project that has the client installed, and a module `call.js` that uses it. Returns its folder.
- */
+/** Creates a project with the client installed, and a module `call.js` that uses it. Returns its folder. */
 export async function createProject(
   tarballs: readonly string[],
   extraPackages: readonly string[] = [],

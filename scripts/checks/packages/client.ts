@@ -1,5 +1,4 @@
-// Installs the client alone into an empty project, with npm, and checks that it is small and works for
-// browsers.
+// Installs the client alone into an empty project, with npm, and checks that it is small and suits browsers.
 
 import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'

@@ -64,7 +64,6 @@ export async function checkJsdom(
   await group.crash(3)
 
   const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]
-  // An earlier Vite build in this process leaves NODE_ENV=production, with which Vitest cannot load Node's
-  // modules.
+  // An earlier Vite build in this process leaves NODE_ENV=production, so Vitest cannot load Node's modules.
   await run('env', ['NODE_ENV=test', `QUORATE_TEST=${testConfig}`, ...runner], project)
 }
