@@ -72,7 +72,7 @@ export const faultsInRecovery = {
   'retirement-not-stored': {
     rule: 'R5.60',
     fault: 'A retired replica continues the old group after a restart.',
-    file: 'protocol/disk.ts',
+    file: 'protocol/persist.ts',
     text: 'replacedAtMs: state.replacedAtMs,',
     becomes: 'replacedAtMs: null,',
   },

@@ -9,7 +9,7 @@
 
 import type { CommandsBody, Entry, EntryBody, Index, ProposedBody } from '../model/entry.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
-import { dequeueBatch } from './batches.ts'
+import { dequeueBatch } from './commands.ts'
 import type { InstalledState } from './epoch-state.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { send } from './output.ts'

@@ -8,8 +8,8 @@ import type { ChunkEncoder } from '../../machine/data/chunk-encoder.ts'
 import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { Chain, Index } from '../../model/entry.ts'
 import type { StorageOwner, Stored } from '../../ports/storage.ts'
-import { buildStorageRecord } from '../../protocol/disk.ts'
 import type { InputOf } from '../../protocol/input.ts'
+import { buildStorageRecord } from '../../protocol/persist.ts'
 import type { State } from '../../protocol/state.ts'
 
 /** The snapshot that a donor sends to joiners. */
