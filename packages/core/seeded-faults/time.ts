@@ -14,13 +14,13 @@ export const faultsInTime = {
     rule: 'R11.4',
     fault: "When clocks are set, the group's time of day is corrected only at the next view.",
     file: 'protocol/proposals.ts',
-    text: 'if (state.clockDue && mayTick(state)) sendClock(state, installed)',
+    text: 'if (state.clocks.clockDue && mayTick(state)) sendClock(state, installed)',
   },
   'clock-reports-unlimited': {
     rule: 'R11.4',
     fault: 'A clock that is set again and again fills the log.',
     file: 'protocol/time.ts',
-    text: 'reportDueMs < nowMs + clockReportBurst * clockReportIntervalMs',
+    text: 'clocks.reportDueMs < nowMs + clockReportBurst * clockReportIntervalMs',
     becomes: 'true',
   },
   'clocks-read-before-the-disk': {
@@ -106,8 +106,8 @@ export const faultsInTime = {
     rule: 'R11.10',
     fault: 'A node with the right clock is told to correct it.',
     file: 'protocol/time.ts',
-    text: 'isConfirmed(timeOfDay, wrongMsMin)',
-    becomes: 'timeOfDay.clocks.length > 0',
+    text: 'isConfirmed(clocks.timeOfDay, wrongMsMin)',
+    becomes: 'clocks.timeOfDay.clocks.length > 0',
   },
 } satisfies Record<string, FaultyRule>
 

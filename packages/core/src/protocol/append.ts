@@ -3,13 +3,14 @@
 // proposal belongs to its current epoch and appends it as the next entry.
 //
 // Appending commits nothing, because that order does not survive failures. The entry still has to be written
-// to disk (disk.ts) and acked by a majority of the voters (epoch.ts). See "In the epoch" in docs/protocol.
+// to disk (persist.ts) and acked by a majority of the voters (epoch.ts). See "In the epoch" in docs/protocol.
 
 import { sameBallot } from '../model/ballot.ts'
 import type { Participant, ProposedBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
 import type { Propose } from '../wire/messages.ts'
 import { findParticipant } from './counting.ts'
+import { markUnsaved } from './disk.ts'
 import { queueProposal } from './joiner.ts'
 import { trackAppended } from './proposals.ts'
 import type { State } from './state.ts'
@@ -29,7 +30,7 @@ export function onPropose(state: State, from: Process, propose: Propose): void {
   if (!state.active) return
 
   state.log.append(body, payload)
-  state.unsaved = true
+  markUnsaved(state)
   trackAppended(state, body)
 }
 

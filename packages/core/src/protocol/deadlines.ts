@@ -5,6 +5,7 @@
 import { dropSnapshot } from './donor.ts'
 import type { InstalledState } from './epoch-state.ts'
 import { onStall } from './joiner-fetch.ts'
+import { requestTick } from './proposals.ts'
 import { onReadsLate, readsDueMs } from './reads.ts'
 import { startRound, takeOver } from './round/coordinator.ts'
 import { decideRound } from './round/decide.ts'
@@ -19,7 +20,7 @@ const never = Number.POSITIVE_INFINITY
 export function nextDeadlineMs(state: State): number {
   return Math.min(
     collectionDeadlineMs(state),
-    state.delayedRoundMs ?? never,
+    state.view?.delayedRoundMs ?? never,
     takeoverDeadlineMs(state),
     state.joiner?.askAgainAtMs ?? never,
     state.donor?.dropAtMs ?? never,
@@ -35,19 +36,19 @@ export function roundDeadlineMs(state: State): number {
 
 /** Handles every deadline that has been reached. */
 export function onTime(state: State): void {
-  const { round, joiner, donor } = state
+  const { view, joiner, donor } = state
 
-  if (round !== null && isDue(state, collectionDeadlineMs(state))) {
-    round.expired = true
+  if (view?.round && isDue(state, collectionDeadlineMs(state))) {
+    view.round.expired = true
     decideRound(state)
   }
-  if (isDue(state, state.delayedRoundMs)) startRound(state)
-  if (isDue(state, takeoverDeadlineMs(state))) takeOver(state)
+  if (view !== null && isDue(state, view.delayedRoundMs)) startRound(state)
+  if (view !== null && isDue(state, takeoverDeadlineMs(state))) takeOver(state, view)
 
   if (joiner !== null && isDue(state, joiner.askAgainAtMs)) onStall(state, joiner)
   if (donor !== null && isDue(state, donor.dropAtMs)) dropSnapshot(state)
 
-  if (isDue(state, tickDueMs(state))) state.tickDue = true
+  if (isDue(state, tickDueMs(state))) requestTick(state)
   if (isDue(state, readsDueMs(state))) onReadsLate(state, state.installed as InstalledState)
 }
 
@@ -59,7 +60,10 @@ function isDue({ nowMs }: State, deadlineMs: number | null): boolean {
  * Returns the time at which this replica, as coordinator, stops waiting for PROMISEs. A process that was
  * recently paused waits longer, because the PROMISEs may have arrived without being read yet (R5.48).
  */
-function collectionDeadlineMs({ round, pauseMs }: State): number {
+function collectionDeadlineMs({ view }: State): number {
+  if (view === null) return never
+
+  const { round, pauseMs } = view
   const isCollecting = round !== null && round.install === null && !round.expired
   return isCollecting ? round.deadlineMs + 2 * pauseMs : never
 }

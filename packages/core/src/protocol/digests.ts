@@ -7,13 +7,14 @@
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
-import { type Incarnation, type Process, sameProcess } from '../model/identity.ts'
-import { digestFormat } from '../model/storage-record.ts'
+import { type Incarnation, type Process, type StoreId, sameProcess } from '../model/identity.ts'
+import { digestFormat, type StoredDigest } from '../model/storage-record.ts'
 import type { DigestMessage } from '../wire/messages.ts'
 import { votersIn } from './counting.ts'
+import { markUnsaved } from './disk.ts'
 import type { InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
-import type { ReportedDigest, State } from './state.ts'
+import type { ReadOnly, State } from './state.ts'
 
 /** States are compared whenever the index is a multiple of this. */
 const digestIntervalEntries = 16_384
@@ -24,8 +25,40 @@ const digestIntervalMs = 60_000
 /** Number of indexes whose digests are retained, so that lagging replicas can be compared too (R13.3). */
 const retainedIndexesMax = 16
 
+interface Digests {
+  /** Recent digests by index and reporting process, including this one. */
+  readonly reports: Map<Index, Map<Incarnation, ReportedDigest>>
+
+  /** Indexes for which this replica has repeated its digest (R13.1). */
+  readonly repeated: Set<Index>
+
+  /** The digest that is on disk, or that the next write will store (R13.6). */
+  saved: StoredDigest | null
+
+  /** The store that the machine's state came from, which may be another replica's (R13.5). */
+  source: StoreId
+
+  /** The highest index at which this replica's digest was confirmed. */
+  agreedIndex: Index
+
+  /** True from a `states-differ` notice until the voters' states agree again. */
+  statesDiffer: boolean
+}
+
+export type DigestsState = ReadOnly<Digests>
+
+type ReportedDigest = Pick<DigestMessage, 'digest' | 'source'>
+
 interface VoterReport extends ReportedDigest {
   readonly nodeid: number
+}
+
+export function createDigestsState(source: StoreId, saved: StoredDigest | null): DigestsState {
+  return { reports: new Map(), repeated: new Set(), saved, source, agreedIndex: 0, statesDiffer: false }
+}
+
+function writable(state: State): Digests {
+  return state.digests as Digests
 }
 
 /** Whether states are compared after this entry, which moved cluster time from `fromMs` to `toMs` (R13.1). */
@@ -37,14 +70,14 @@ export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toM
 /** Whether `index` belongs to the current epoch, and this replica has not sent a digest for it (R13.1). */
 export function owesDigest({ active, installed, digests, self }: State, index: Index): boolean {
   const isInEpoch = active && installed !== null && index > installed.install.base
-  return isInEpoch && !digests.get(index)?.has(self.incarnation)
+  return isInEpoch && !digests.reports.get(index)?.has(self.incarnation)
 }
 
 /** Handles a digest that the local state machine has computed. */
 export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>): void {
   if (state.group === null) return
 
-  recordDigest(state, index, state.self.incarnation, { digest, source: state.source })
+  recordDigest(state, index, state.self.incarnation, { digest, source: state.digests.source })
   sendDigest(state, index, digest)
   checkDigests(state, index)
 }
@@ -66,45 +99,62 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
   checkDigests(state, index)
 }
 
-export function forgetDigests({ digests, digestsRepeated }: State): void {
-  digests.clear()
-  digestsRepeated.clear()
+/** Keeps the digest for the next write (R13.6). */
+export function saveDigest(state: State, digest: StoredDigest | null): void {
+  writable(state).saved = digest
+}
+
+/** Forgets the reports, because the machine's state was replaced with one from `source` (R13.5). */
+export function recordRestoredState(state: State, source: StoreId): void {
+  const digests = writable(state)
+  digests.source = source
+  digests.reports.clear()
+  digests.repeated.clear()
+}
+
+/** Forgets all digests, because this replica gives up its group (R5.27). */
+export function resetDigests(state: State): void {
+  recordRestoredState(state, state.storeId)
+
+  const digests = writable(state)
+  digests.agreedIndex = 0
+  digests.saved = null
 }
 
 function sendDigest(state: State, index: Index, digest: number): void {
-  const { group, view, source } = state
+  const { group, view, digests } = state
   if (group === null || view === null) return
 
-  send(state, { type: 'digest', group, index, format: digestFormat, digest, source })
+  send(state, { type: 'digest', group, index, format: digestFormat, digest, source: digests.source })
 }
 
 /** Repeats this replica's digest once if a different one arrives, in case its sender missed ours (R13.1). */
 function repeatIfDifferent(state: State, index: Index, receivedDigest: number): void {
-  const localDigest = state.digests.get(index)?.get(state.self.incarnation)?.digest
+  const localDigest = state.digests.reports.get(index)?.get(state.self.incarnation)?.digest
   if (localDigest === undefined || localDigest === receivedDigest) return
-  if (state.digestsRepeated.has(index)) return
+  if (state.digests.repeated.has(index)) return
 
-  state.digestsRepeated.add(index)
+  writable(state).repeated.add(index)
   sendDigest(state, index, localDigest)
 }
 
 function recordDigest(state: State, index: Index, sender: Incarnation, report: ReportedDigest): void {
-  const { digests, digestsRepeated } = state
+  const { reports, repeated } = writable(state)
 
-  const bySender = digests.get(index) ?? new Map<Incarnation, ReportedDigest>()
+  const bySender = reports.get(index) ?? new Map<Incarnation, ReportedDigest>()
   bySender.set(sender, report)
-  digests.set(index, bySender)
+  reports.set(index, bySender)
 
-  if (digests.size > retainedIndexesMax) {
-    const oldest = Math.min(...digests.keys())
-    digests.delete(oldest)
-    digestsRepeated.delete(oldest)
+  if (reports.size > retainedIndexesMax) {
+    const oldest = Math.min(...reports.keys())
+    reports.delete(oldest)
+    repeated.delete(oldest)
   }
 }
 
 /** Compares the local digest at `index` with the voters', and acts once the result is conclusive (R13.2). */
 function checkDigests(state: State, index: Index): void {
-  const bySender = state.digests.get(index)
+  const bySender = state.digests.reports.get(index)
   const local = bySender?.get(state.self.incarnation)
   if (bySender === undefined || local === undefined) return
 
@@ -148,30 +198,31 @@ function hasMajority(voterSet: VoterSet, reports: readonly VoterReport[], digest
 }
 
 function recordAgreement(state: State, index: Index): void {
-  state.agreedIndex = Math.max(state.agreedIndex, index)
-  state.statesDiffer = false
+  const digests = writable(state)
+  digests.agreedIndex = Math.max(digests.agreedIndex, index)
+  digests.statesDiffer = false
 
   // Once confirmed, a state that was copied from a donor counts as this replica's own (R13.5).
-  if (state.source !== state.storeId) {
-    state.source = state.storeId
-    state.unsaved = true
+  if (digests.source !== state.storeId) {
+    digests.source = state.storeId
+    markUnsaved(state)
   }
 }
 
 /** Warns, once, that the states differ and that none of them has a majority (R13.2). */
 function reportDifference(state: State, index: Index, reports: readonly VoterReport[]): void {
-  if (state.statesDiffer) return
-  state.statesDiffer = true
+  if (state.digests.statesDiffer) return
+  writable(state).statesDiffer = true
 
   const distinctDigests = [...new Set(reports.map(({ digest }) => digest))]
   const nodeids = distinctDigests.map((digest) =>
     reports.filter((report) => report.digest === digest).map((report) => report.nodeid),
   )
-  notify(state, { notice: 'states-differ', after: state.agreedIndex, index, nodeids })
+  notify(state, { notice: 'states-differ', after: state.digests.agreedIndex, index, nodeids })
 }
 
 function stopAsDiverged(state: State, index: Index): void {
-  const after = state.agreedIndex
+  const after = state.digests.agreedIndex
   notify(state, { notice: 'diverged', after, index })
 
   const message =

@@ -41,7 +41,8 @@ const countRounds = (ensemble: Ensemble): number =>
 test('the entry backlog of a hung disk stays bounded while the other replicas commit', () => {
   const ensemble = withHungDisk()
 
-  const { log, writes, active } = ensemble.actor(3).state
+  const { log, disk, active } = ensemble.actor(3).state
+  const { writes } = disk
 
   assert.is(ensemble.words(1), words.join(' '))
   assert.not(active)
@@ -77,7 +78,7 @@ test('a joiner gives up when too many chunks of a snapshot wait for its disk, an
   const { state } = ensemble.actor(3)
   assert.is(state.joiner, null)
   // The second chunk of 60 bytes exceeded `backlogBytesMax`.
-  assert.equal([state.backlog, state.partial?.bytes], [{ entries: 0, bytes: 120 }, 120])
+  assert.equal([state.disk.backlog, state.partial?.bytes], [{ entries: 0, bytes: 120 }, 120])
 
   ensemble.takeTranscript()
   recover(ensemble)
@@ -292,9 +293,9 @@ test('a joiner whose disk hangs gives up, and keeps the committed entries that i
   ensemble.actor(3).slow = true
   ensemble.deliver()
 
-  const { joiner, commit, backlog } = ensemble.actor(3).state
+  const { joiner, commit, disk } = ensemble.actor(3).state
   assert.is(joiner, null)
-  assert.ok(backlog.entries <= 2 * limits.backlogEntriesMax && commit >= backlog.entries)
+  assert.ok(disk.backlog.entries <= 2 * limits.backlogEntriesMax && commit >= disk.backlog.entries)
 
   recover(ensemble)
   assertUpToDate(ensemble)

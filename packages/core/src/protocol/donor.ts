@@ -17,7 +17,8 @@ import { sendTo } from './direct.ts'
 import type { InstalledState } from './epoch-state.ts'
 import type { InputOf } from './input.ts'
 import { reportObstacle, send } from './output.ts'
-import { memberKey } from './round/round-state.ts'
+import { memberKey, type PromiseState } from './round/round-state.ts'
+import { collectionTimeoutMs } from './round/takeover.ts'
 import type { State } from './state.ts'
 import type { ChunkRequest, DonorState } from './transfer-state.ts'
 
@@ -42,8 +43,8 @@ export function onRingFetch(state: State, from: Process, request: Fetch): void {
  * arrive before the INSTALL of its epoch, and is then kept until this replica adopts the epoch (R8.13).
  */
 export function onDirectFetch(state: State, from: Process, request: Fetch): void {
-  const { promise, installed } = state
-  const isEarly = installed === null && promise !== null && sameBallot(promise.ballot, request.ballot)
+  const promise = state.view?.promise ?? null
+  const isEarly = state.installed === null && promise !== null && sameBallot(promise.ballot, request.ballot)
 
   if (isEarly) {
     promise.earlyFetches.set(memberKey(from), { from, request })
@@ -53,10 +54,8 @@ export function onDirectFetch(state: State, from: Process, request: Fetch): void
 }
 
 /** Responds to the FETCHes that arrived ahead of the INSTALL. */
-export function serveEarlyFetches(state: State): void {
-  if (state.promise === null) return
-
-  for (const { from, request } of state.promise.earlyFetches.values()) {
+export function serveEarlyFetches(state: State, promise: PromiseState): void {
+  for (const { from, request } of promise.earlyFetches.values()) {
     serveFetch(state, from, request, 'direct')
   }
 }
@@ -285,8 +284,9 @@ function buildSnapshotChunk(
  * Returns the time at which to drop the snapshot if nobody asks for it. This is late enough for a joiner
  * whose request timed out to ask again and still find the same snapshot (R8.8).
  */
-function snapshotExpiryMs({ nowMs, collectionMs, timeouts }: State): number {
-  return nowMs + Math.max(timeouts.snapshotIdleMs, 2 * stallCollectionsMax * collectionMs)
+function snapshotExpiryMs(state: State): number {
+  const stallMsMax = stallCollectionsMax * collectionTimeoutMs(state)
+  return state.nowMs + Math.max(state.timeouts.snapshotIdleMs, 2 * stallMsMax)
 }
 
 /** Asks the state machine to encode the next chunk, unless it is already busy with another request. */
@@ -308,7 +308,7 @@ export function onSnapshot(state: State, { index }: InputOf<'snapshot'>): void {
   state.donor = {
     at: { index, chain },
     versions: state.log.versionsAt(index),
-    source: state.source,
+    source: state.digests.source,
     chunks: [],
     bytes: 0,
     running: new RunningDigest(),

@@ -2,7 +2,7 @@
 // two rounds. A replica creates an `InstalledState` when it accepts the INSTALL that starts the epoch, and
 // drops it when it leaves, so that an ack from one epoch can never be counted in the next (R5.1).
 //
-// The fields for reads refer to positions in the queue `State.reads`. An `end` is exclusive, and stands for
+// The fields for reads refer to positions in the queue of reads.ts. An `end` is exclusive, and stands for
 // all reads before that position.
 
 import type { Index, Position } from '../model/entry.ts'
@@ -79,13 +79,6 @@ export interface InstalledState {
 
   /** The joiner that requested each chunk that this replica has in flight in the ring, oldest first. */
   readonly chunksFor: Incarnation[]
-}
-
-/** A PROBE in flight. It confirms the reads before `end`, as well as `ringReads`. */
-export interface ProbeState {
-  readonly number: number
-  readonly end: number
-  readonly ringReads: readonly number[]
 }
 
 /** An ASK in flight. It confirms the reads before `end`. */

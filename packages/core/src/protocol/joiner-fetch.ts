@@ -8,10 +8,10 @@
 import type { Incarnation, Process } from '../model/identity.ts'
 import type { Fetch, Install } from '../wire/messages.ts'
 import { isConnected, isResponsive, sendTo } from './direct.ts'
+import { isBacklogHigh } from './disk.ts'
 import { stallCollectionsMax } from './donor.ts'
 import { send } from './output.ts'
-import { isBacklogHigh } from './persist.ts'
-import { resetTakeover } from './round/takeover.ts'
+import { collectionTimeoutMs, resetTakeover } from './round/takeover.ts'
 import type { State } from './state.ts'
 import type { JoinerState } from './transfer-state.ts'
 
@@ -114,7 +114,10 @@ function buildFetch({ partial, machineVersions }: State, joiner: JoinerState, do
  * doubles with each stall, so that on a slow network several donors do not end up sending the same data
  * (R8.8).
  */
-export function restartStallTimer({ nowMs, collectionMs, timeouts }: State, joiner: JoinerState): void {
+export function restartStallTimer(state: State, joiner: JoinerState): void {
+  const { nowMs, timeouts } = state
+  const collectionMs = collectionTimeoutMs(state)
+
   const networkSlowness = Math.max(1, collectionMs / timeouts.collectionMs)
   const backoff = networkSlowness * 2 ** joiner.stalls
   const timeoutMs = Math.min(backoff * timeouts.stallMs, stallCollectionsMax * collectionMs)

@@ -9,8 +9,8 @@ import { RunningDigest } from '../digest.ts'
 import { samePosition } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
 import type { SnapshotMessage } from '../wire/messages.ts'
+import { writeChunk } from './disk.ts'
 import { listDonors } from './joiner-fetch.ts'
-import { persistChunk } from './persist.ts'
 import type { State } from './state.ts'
 import type { JoinerState, PartialState } from './transfer-state.ts'
 
@@ -46,7 +46,7 @@ export function addSnapshotChunk(
   from: Process,
   { offset, bytes }: SnapshotMessage,
 ): void {
-  persistChunk(state, offset, bytes)
+  writeChunk(state, offset, bytes)
 
   partial.bytes += bytes.length
   partial.digest.add(bytes)

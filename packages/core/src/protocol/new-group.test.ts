@@ -181,7 +181,7 @@ test("with votequorum, a recovered group still needs Corosync's quorum", () => {
   ensemble.quorum([1], false)
   ensemble.pass(2000)
 
-  assert.is(ensemble.actor(1).state.obstacle?.reason, 'no-quorum')
+  assert.is(ensemble.actor(1).state.view?.obstacle?.reason, 'no-quorum')
 })
 
 test('voters are rejected with the policy majority, and if they lack the recovering node', () => {

@@ -137,7 +137,7 @@ test('an epoch that commits nothing receives a bounded number of entries', () =>
 test('an epoch that commits nothing receives only one tick, even if timers have been due for an hour', () => {
   const ensemble = withStalledEpoch({})
 
-  for (const id of [1, 2, 3]) ensemble.actor(id).state.nextTimerMs = 0
+  for (const id of [1, 2, 3]) Object.assign(ensemble.actor(id).state.clocks, { nextTimerMs: 0 })
   ensemble.pass(3_600_000)
 
   const { log, commit } = ensemble.actor(3).state
@@ -149,7 +149,7 @@ test('no second tick is sent while one waits for the transport', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   const { state } = ensemble.actor(1)
 
-  state.nextTimerMs = 0
+  Object.assign(state.clocks, { nextTimerMs: 0 })
   for (let i = 0; i < 50; i++) {
     ensemble.now += 100
     ensemble.input(1, { type: 'time' })
@@ -160,14 +160,14 @@ test('no second tick is sent while one waits for the transport', () => {
 
   ensemble.deliver()
   assert.is(state.commit, 2)
-  assert.not(state.tickInFlight)
+  assert.not(state.proposals.tickInFlight)
 })
 
 test('ticks do not count towards the limit of uncommitted commands', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: { uncommittedEntriesMax: 3 } }, 1, 2, 3)
 
   for (let i = 0; i < 10; i++) {
-    ensemble.actor(1).state.nextTimerMs = 0
+    Object.assign(ensemble.actor(1).state.clocks, { nextTimerMs: 0 })
     ensemble.pass(1000)
   }
 
@@ -188,7 +188,7 @@ test('commands beyond the window wait until lower ones are applied', () => {
   ensemble.deliver()
 
   ensemble.submit(1, 'a', 'b', 'c', 'd', 'e')
-  const { open, waiting } = ensemble.actor(1).state
+  const { open, waiting } = ensemble.actor(1).state.commands
   assert.equal([open.size, waiting.size], [2, 3])
 
   ensemble.deliver()
@@ -208,7 +208,7 @@ test('resent commands respect a window that has shrunk', () => {
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'propose')
   // Only commands 1 and 2 fit into the new window.
-  assert.equal(ensemble.actor(1).state.unsent, [3, 4, 5])
+  assert.equal(ensemble.actor(1).state.commands.unsent, [3, 4, 5])
 
   ensemble.deliver()
   assert.is(ensemble.words(3), 'a b c d e')

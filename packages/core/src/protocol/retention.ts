@@ -36,18 +36,18 @@ export function trimLog(state: State): void {
  * by a joiner that is receiving a snapshot nor for the chain in this replica's next ack.
  */
 function findLastDroppableIndex(state: State): Index {
-  const { applied, written, donor } = state
+  const { applied, disk, donor } = state
   const snapshotIndex = donor?.at.index ?? applied
   const nextAckIndex = findNextAckIndex(state) ?? applied
 
-  return Math.min(applied, written, snapshotIndex, nextAckIndex)
+  return Math.min(applied, disk.written, snapshotIndex, nextAckIndex)
 }
 
 /**
  * Returns the index of the next ack that a pending write will trigger. Writes from before the latest adoption
  * of an epoch trigger none.
  */
-function findNextAckIndex({ writes, adoptions }: State): Index | undefined {
-  const write = writes.find(({ covers }) => covers?.adoption === adoptions)
+function findNextAckIndex({ disk, adoptions }: State): Index | undefined {
+  const write = disk.writes.find(({ covers }) => covers?.adoption === adoptions)
   return write?.covers?.last
 }

@@ -191,7 +191,8 @@ test('a joiner drops a partly received snapshot once it has received the entries
   const { state } = ensemble.actor(3)
   const at = { index: 5, chain: ensemble.actor(1).state.log.chainAt(5) as Chain }
   const versions = { protocol: 1, machine: 1, names: [] }
-  const { self, source } = ensemble.actor(1).state
+  const { self, digests } = ensemble.actor(1).state
+  const { source } = digests
   const donor = self.incarnation
   state.partial = { at, versions, source, donor, bytes: 50, digest: new RunningDigest(), stalls: 0 }
   ensemble.actor(3).incoming.push(...new Uint8Array(50))
@@ -272,13 +273,13 @@ test('digests that were received before a snapshot do not confirm the restored s
   ensemble.input(3, { type: 'digest', index: 1, digest: 7 })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
-  const { source } = ensemble.actor(1).state
+  const { source } = ensemble.actor(1).state.digests
   // `source` names the donor's store until the restored state is confirmed (R13.5).
-  assert.is(state.source, source)
+  assert.is(state.digests.source, source)
 
   for (const id of [1, 2]) ensemble.input(id, { type: 'digest', index: 1, digest: 7 })
   ensemble.deliver()
-  assert.is(state.source, source)
+  assert.is(state.digests.source, source)
 })
 
 test('a very slow joiner does not make its donor keep the log forever', () => {

@@ -346,7 +346,9 @@ for (const submitter of participants) {
 test('a timer fires on time after an idle hour', () => {
   const ensemble = withLearner()
 
-  for (const id of participants) ensemble.actor(id).state.nextTimerMs = startMs + hourMs
+  for (const id of participants) {
+    Object.assign(ensemble.actor(id).state.clocks, { nextTimerMs: startMs + hourMs })
+  }
   ensemble.pass(hourMs - 1)
   assert.is(ensemble.actor(1).state.commit, 1)
 
@@ -361,7 +363,9 @@ for (const id of participants) {
 
     ensemble.pass(hourMs)
     const { state } = ensemble.actor(id)
-    state.clusterOffsetMs = (state.clusterOffsetMs as number) + 365 * 24 * hourMs
+    Object.assign(state.clocks, {
+      clusterOffsetMs: (state.clocks.clusterOffsetMs as number) + 365 * 24 * hourMs,
+    })
     ensemble.submit(id, 'word')
     ensemble.deliver()
 
@@ -375,7 +379,7 @@ test('PROBEs do not repeat endlessly if a clock has leapt half a millisecond fur
   const ensemble = withLearner()
   const { state } = ensemble.actor(2)
 
-  state.clusterOffsetMs = (state.clusterOffsetMs as number) + leapMsMax + 0.5
+  Object.assign(state.clocks, { clusterOffsetMs: (state.clocks.clusterOffsetMs as number) + leapMsMax + 0.5 })
   ensemble.submit(2, 'word')
   ensemble.deliver(1_000)
 
@@ -387,7 +391,9 @@ test('an epoch starts with the correct time although one monotonic clock has lea
     const ensemble = withLearner()
     const { state } = ensemble.actor(id)
 
-    state.clusterOffsetMs = (state.clusterOffsetMs as number) + 365 * 24 * hourMs
+    Object.assign(state.clocks, {
+      clusterOffsetMs: (state.clocks.clusterOffsetMs as number) + 365 * 24 * hourMs,
+    })
     ensemble.view(participants)
     ensemble.deliver()
 
@@ -503,7 +509,7 @@ function install(ensemble: Ensemble, ...ids: number[]): void {
 /** Lets the monotonic clock of a member gain `ms`. */
 function drift(ensemble: Ensemble, id: number, ms: number): void {
   const { state } = ensemble.actor(id)
-  state.clusterOffsetMs = (state.clusterOffsetMs as number) + ms
+  Object.assign(state.clocks, { clusterOffsetMs: (state.clocks.clusterOffsetMs as number) + ms })
 }
 
 /**

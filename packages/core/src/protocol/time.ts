@@ -10,16 +10,17 @@
 
 import type { ClockBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
-import { isConfirmed, timeOfDayAfter } from '../model/time-of-day.ts'
+import { isConfirmed, noTimeOfDay, type TimeOfDay, timeOfDayAfter } from '../model/time-of-day.ts'
 import { timeMsMax } from '../wire/fields.ts'
 import type { Install, Probe, PromiseMessage, Seen } from '../wire/messages.ts'
 import { findVoterEpoch, isVoter, reachedByQuorum } from './counting.ts'
+import { markUnsaved } from './disk.ts'
 import type { InstalledState } from './epoch-state.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { notify } from './output.ts'
-import { isOpenRound } from './round/round-state.ts'
+import { hasOpenRound } from './round/round-state.ts'
 import { rankOf } from './round/takeover.ts'
-import type { State } from './state.ts'
+import type { ReadOnly, State } from './state.ts'
 
 /** How far an entry's time may be ahead of the time that the epoch's messages have established (R11.9). */
 export const leapMsMax = 5000
@@ -41,14 +42,70 @@ const wrongReadingsMin = 3
 const secondMs = 1000
 const dayMs = 86_400_000
 
+interface Clocks {
+  /** The estimate of cluster time minus `nowMs`, or `null` if this replica has no estimate. */
+  clusterOffsetMs: number | null
+
+  /** The wall clock, in milliseconds since 1970, minus `nowMs`. */
+  wallOffsetMs: number
+
+  /** When the machine's next timer is due, in cluster time. */
+  nextTimerMs: number | null
+
+  /** Cluster time and the time of day as of the last applied entry. */
+  appliedTimeMs: number
+  timeOfDay: TimeOfDay
+
+  /** Number of consecutive wall clock readings that were far from the group's time of day (R11.10). */
+  wrongReadings: number
+
+  /** True if this voter will propose a CLOCK, because its wall clock has changed. */
+  clockDue: boolean
+
+  /**
+   * Rate-limits CLOCK entries. Each one moves this time forward, and none is sent while it is too far ahead
+   * of `nowMs` (R11.4).
+   */
+  reportDueMs: number
+}
+
+export type ClocksState = ReadOnly<Clocks>
+
+/** @param wallAheadMs how far the wall clock was ahead of cluster time at the last write, if known */
+export function createClocksState(wallOffsetMs: number, wallAheadMs: number | null): ClocksState {
+  return {
+    // Cluster time kept running while this replica was down, and the wall clock shows for how long (R11.8).
+    clusterOffsetMs: wallAheadMs === null ? null : wallOffsetMs - wallAheadMs,
+    wallOffsetMs,
+    nextTimerMs: null,
+    appliedTimeMs: 0,
+    timeOfDay: noTimeOfDay,
+    wrongReadings: 0,
+    clockDue: false,
+    reportDueMs: 0,
+  }
+}
+
+function writable(state: State): Clocks {
+  return state.clocks as Clocks
+}
+
+/** Forgets the group's clocks, because this replica gives up its group (R5.27). */
+export function resetClocks(state: State): void {
+  const clocks = writable(state)
+  clocks.appliedTimeMs = 0
+  clocks.timeOfDay = noTimeOfDay
+  clocks.clusterOffsetMs = null
+}
+
 // Estimating cluster time
 
 /** Returns this member's estimate of cluster time, or 0 if it has none (R11.2). */
-export function estimateTime({ clusterOffsetMs, nowMs }: State): number {
-  if (clusterOffsetMs === null) return 0
+export function estimateTime({ clocks, nowMs }: State): number {
+  if (clocks.clusterOffsetMs === null) return 0
 
   // The sum can be negative if the wall clock was set back by decades before a restart.
-  return Math.max(0, clusterOffsetMs + nowMs)
+  return Math.max(0, clocks.clusterOffsetMs + nowMs)
 }
 
 /** Returns the estimate of cluster time, for use in a message. */
@@ -63,27 +120,29 @@ export function toMessageTime(timeMs: number): number {
 
 /** Continues from the time in an INSTALL, even if this member's estimate is ahead of it (R11.6). */
 export function resetEstimate(state: State, { timeMs, roundMs }: Install): void {
-  const { nowMs, promise } = state
+  const { nowMs, view } = state
 
   // The coordinator took `roundMs` from PREPARE to INSTALL. If more time has passed here, this member is
   // reading the INSTALL late, and must add the delay.
-  const sincePrepareMs = promise === null ? 0 : nowMs - promise.atMs
+  const sincePrepareMs = view?.promise ? nowMs - view.promise.atMs : 0
   const delayMs = Math.max(0, sincePrepareMs - roundMs)
 
-  state.clusterOffsetMs = timeMs + delayMs - nowMs
+  writable(state).clusterOffsetMs = timeMs + delayMs - nowMs
 }
 
 /** Raises the estimate to `timeMs`, but never lowers it, as a received time is already past (R11.2). */
 function raiseEstimate(state: State, timeMs: number): void {
   const offsetMs = timeMs - state.nowMs
-  state.clusterOffsetMs = Math.max(offsetMs, state.clusterOffsetMs ?? offsetMs)
+  writable(state).clusterOffsetMs = Math.max(offsetMs, state.clocks.clusterOffsetMs ?? offsetMs)
 }
 
 export function recordAppliedTime(state: State, { timeMs, nextTimerMs, timeOfDay }: AppliedInput): void {
   raiseEstimate(state, timeMs)
-  state.appliedTimeMs = timeMs
-  state.nextTimerMs = nextTimerMs
-  state.timeOfDay = timeOfDay
+
+  const clocks = writable(state)
+  clocks.appliedTimeMs = timeMs
+  clocks.nextTimerMs = nextTimerMs
+  clocks.timeOfDay = timeOfDay
 }
 
 /** Records a voter's estimate, and catches up with the time that a quorum has reached (R11.2). */
@@ -101,7 +160,8 @@ export function recordVoterTime(state: State, from: Process, { ballot, timeMs }:
 
 /** Returns the times that the machine will have once it has applied the whole log. */
 export function timesAtEndOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' | 'timeOfDayOffsetMs'> {
-  const { log, applied, appliedTimeMs, timeOfDay } = state
+  const { log, applied } = state
+  const { appliedTimeMs, timeOfDay } = state.clocks
   const unapplied = log.slice(Math.max(applied, log.start), log.last).map(({ body }) => body)
 
   return {
@@ -147,20 +207,20 @@ export function isComparisonDue(state: State, { install, votersMs }: InstalledSt
  */
 export function isSkewed(state: State, { timeMs }: Seen): boolean {
   const isAhead = timeMs > estimateTime(state) + skewMsMax
-  const isBehind = timeMs < state.lastProbeTimeMs - skewMsMax
+  const isBehind = timeMs < state.reads.lastProbeTimeMs - skewMsMax
   return isAhead || isBehind
 }
 
 /** Whether this member must start a round to align the estimates (R11.13). */
-export function isAlignmentDue({ active, installed, round }: State): boolean {
-  return active && installed?.isSkewed === true && !isOpenRound(round)
+export function isAlignmentDue({ active, installed, view }: State): boolean {
+  return active && installed?.isSkewed === true && !hasOpenRound(view)
 }
 
 // Timers
 
 /** Whether this member may propose a TICK or CLOCK, which requires the last one to be committed (R5.19). */
-export function mayTick({ tickInFlight, tickIndex, commit }: State): boolean {
-  return !tickInFlight && tickIndex <= commit
+export function mayTick({ proposals, commit }: State): boolean {
+  return !proposals.tickInFlight && proposals.tickIndex <= commit
 }
 
 /**
@@ -168,9 +228,10 @@ export function mayTick({ tickInFlight, tickIndex, commit }: State): boolean {
  * `null` if it will not. Members wait in order of rank, so that normally only the first sends one (R11.5).
  */
 export function tickDueMs(state: State): number | null {
-  const { active, nextTimerMs, tickDue, nowMs, timeouts } = state
+  const { active, proposals, nowMs, timeouts } = state
+  const { nextTimerMs } = state.clocks
   if (!active || nextTimerMs === null) return null
-  if (tickDue || !mayTick(state)) return null
+  if (proposals.tickDue || !mayTick(state)) return null
 
   const timerDueMs = nowMs + nextTimerMs - estimateTime(state)
   return timerDueMs + rankOf(state) * timeouts.tickMs
@@ -179,48 +240,58 @@ export function tickDueMs(state: State): number | null {
 // The wall clock
 
 /** Returns the wall clock's time, for use in a message. */
-export function wallTimestamp({ wallOffsetMs, nowMs }: State): number {
-  return toMessageTime(wallOffsetMs + nowMs)
+export function wallTimestamp({ clocks, nowMs }: State): number {
+  return toMessageTime(clocks.wallOffsetMs + nowMs)
 }
 
 /** Returns how many milliseconds the wall clock is ahead of cluster time, or `null` if that is unknown. */
-export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | null {
+export function wallAhead(state: State): number | null {
+  const { clusterOffsetMs, wallOffsetMs } = state.clocks
   if (clusterOffsetMs === null) return null
   return clamp(Math.round(wallOffsetMs - clusterOffsetMs), -timeMsMax, timeMsMax)
 }
 
 /** Handles the driver's periodic reading of the wall clock. */
 export function onWall(state: State, { offsetMs }: InputOf<'wall'>): void {
+  const clocks = writable(state)
+
   // If the wall clock was set, store its new distance from cluster time, or this member would misjudge
   // cluster time after a restart (R11.8).
-  if (Math.abs(offsetMs - state.wallOffsetMs) > wallToleranceMs) state.unsaved = true
-  state.wallOffsetMs = offsetMs
+  if (Math.abs(offsetMs - clocks.wallOffsetMs) > wallToleranceMs) markUnsaved(state)
+  clocks.wallOffsetMs = offsetMs
 
-  const { active, installed, applied, timeOfDay } = state
+  const { active, installed, applied } = state
   const aheadMs = wallAhead(state)
   if (!active || installed === null || aheadMs === null) return
 
   // The clocks in `timeOfDay` are outdated until the epoch's VIEW entry is applied (R11.4).
   if (applied <= installed.install.base) return
 
-  state.clockDue = mayReportClock(state, installed) && hasClockChanged(state, aheadMs)
-  trackClockError(state, aheadMs - timeOfDay.offsetMs)
+  clocks.clockDue = mayReportClock(state, installed) && hasClockChanged(state, aheadMs)
+  trackClockError(state, aheadMs - clocks.timeOfDay.offsetMs)
 }
 
-function mayReportClock({ self, nowMs, reportDueMs }: State, installed: InstalledState): boolean {
-  const isWithinRateLimit = reportDueMs < nowMs + clockReportBurst * clockReportIntervalMs
+function mayReportClock({ self, nowMs, clocks }: State, installed: InstalledState): boolean {
+  const isWithinRateLimit = clocks.reportDueMs < nowMs + clockReportBurst * clockReportIntervalMs
   return isVoter(installed, self) && isWithinRateLimit
 }
 
 /** Whether this node's wall clock differs from what the group has on record for it. */
-function hasClockChanged({ self, timeOfDay }: State, aheadMs: number): boolean {
-  const recorded = timeOfDay.clocks.find(({ nodeid }) => nodeid === self.nodeid)
+function hasClockChanged({ self, clocks }: State, aheadMs: number): boolean {
+  const recorded = clocks.timeOfDay.clocks.find(({ nodeid }) => nodeid === self.nodeid)
   return recorded !== undefined && Math.abs(aheadMs - recorded.aheadMs) > wallToleranceMs
 }
 
-/** Counts a CLOCK entry toward the rate limit (R11.4). */
+/** Records that the CLOCK entry is being proposed, and counts it toward the rate limit (R11.4). */
 export function chargeClockReport(state: State): void {
-  state.reportDueMs = Math.max(state.reportDueMs, state.nowMs) + clockReportIntervalMs
+  const clocks = writable(state)
+  clocks.clockDue = false
+  clocks.reportDueMs = Math.max(clocks.reportDueMs, state.nowMs) + clockReportIntervalMs
+}
+
+/** Drops a CLOCK that was not proposed yet. The next reading of the wall clock may call for another. */
+export function cancelClockReport(state: State): void {
+  writable(state).clockDue = false
 }
 
 export function buildClockBody(state: State): ClockBody {
@@ -236,17 +307,18 @@ export function buildClockBody(state: State): ClockBody {
  * Classifies this node's wall clock. A clock that differs from the time of day is `wrong` only if a quorum of
  * the clocks confirms that time. Otherwise it is `disputed`, because it may be the correct one (R11.10).
  */
-export function classifyClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
-  if (wrongReadings < wrongReadingsMin) return 'right'
-  return isConfirmed(timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
+export function classifyClock({ clocks }: State): 'right' | 'wrong' | 'disputed' {
+  if (clocks.wrongReadings < wrongReadingsMin) return 'right'
+  return isConfirmed(clocks.timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
 }
 
 /** Counts consecutive readings that are far from the time of day, and warns once for each such streak. */
 function trackClockError(state: State, aheadMs: number): void {
+  const clocks = writable(state)
   const isClose = Math.abs(aheadMs) < wrongMsMin
-  state.wrongReadings = isClose ? 0 : state.wrongReadings + 1
+  clocks.wrongReadings = isClose ? 0 : clocks.wrongReadings + 1
 
-  if (state.wrongReadings === wrongReadingsMin) warnAboutClock(state, aheadMs)
+  if (clocks.wrongReadings === wrongReadingsMin) warnAboutClock(state, aheadMs)
 }
 
 function warnAboutClock(state: State, aheadMs: number): void {

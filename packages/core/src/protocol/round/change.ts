@@ -11,7 +11,7 @@ import type { InputOf, VoterChange } from '../input.ts'
 import type { State } from '../state.ts'
 import type { Attendance } from './attendance.ts'
 import { findCandidates } from './choose-log.ts'
-import { isOpenRound } from './round-state.ts'
+import { hasOpenRound } from './round-state.ts'
 
 export function onChange(state: State, { change }: InputOf<'change'>): void {
   state.change = change === null ? null : { ...change, isInstalled: false }
@@ -25,11 +25,11 @@ export function dropOutdatedChange(state: State): void {
 
 /** Whether this replica must now run the round that starts a change (R5.39) or completes one (R5.40). */
 export function isChangeDue(state: State): boolean {
-  const { change, active, installed, round } = state
-  if (!active || installed === null || isOpenRound(round)) return false
+  const { change, active, installed, view } = state
+  if (!active || installed === null || hasOpenRound(view)) return false
 
   // The coordinator that installed the joint epoch also completes the change.
-  const isCoordinator = round !== null
+  const isCoordinator = Boolean(view?.round)
   if (mayCompleteChange(state)) return isCoordinator
 
   return change !== null && laggards(change, [...installed.upToDate]).length === 0

@@ -72,7 +72,7 @@ testRule(
 
     ensemble.view([1, 2, 3])
     ensemble.deliverUntil(({ type }) => type === 'install')
-    const install = ensemble.actor(1).state.round?.install
+    const install = ensemble.actor(1).state.view?.round?.install
     ensemble.view([1, 2, 3])
     assert.ok(install)
 
@@ -112,10 +112,10 @@ test('a postponed round is cancelled when the coordinator promises a higher ball
     ensemble.deliver()
   }
 
-  assert.ok(state.delayedRoundMs)
+  assert.ok(state.view?.delayedRoundMs)
 
   ensemble.inject(1, 2, ensemble.prepareFor(1, 2))
-  assert.is(state.delayedRoundMs, null)
+  assert.is(state.view?.delayedRoundMs, null)
 })
 
 /**
@@ -151,7 +151,7 @@ test('at the maximum collection timeout, rounds are postponed again to give the 
 
   // The timeouts of these rounds are 50, 100, 200, 400 and 800 ms.
   assert.is(count(ensemble.takeTranscript(), '1: prepare'), 5)
-  assert.ok(ensemble.actor(1).state.delayedRoundMs)
+  assert.ok(ensemble.actor(1).state.view?.delayedRoundMs)
 })
 
 for (const node3State of ['blank', 'intact']) {
@@ -254,7 +254,7 @@ test('lowering collectionMsMax does not shorten the collection timeout of the cu
 
   for (const { state } of ensemble.actors.values()) {
     assert.ok(state.active)
-    assert.is(state.collectionMs, defaultReplicaTimeouts.collectionMs)
+    assert.is(state.view?.collectionMs, defaultReplicaTimeouts.collectionMs)
   }
 })
 

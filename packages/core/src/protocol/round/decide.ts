@@ -30,8 +30,10 @@ const emptyLog: Choice = { choice: 'base', base: beginning }
 
 /** Tries to conclude this replica's round. Does nothing while the round is still waiting for responses. */
 export function decideRound(state: State): void {
-  const { round, view } = state
-  if (round === null || view === null || round.install !== null) return
+  const { view } = state
+  if (!view?.round || view.round.install !== null) return
+
+  const { round } = view
   if (isWaitingForResponses(state, round, view)) return
 
   const tally = tallyResponses(state, round, view)
@@ -46,11 +48,16 @@ export function decideRound(state: State): void {
 
 /** A round normally waits until all members have responded or the collection timeout expires (R5.11). */
 function isWaitingForResponses(state: State, round: RoundState, view: ViewState): boolean {
-  return !round.expired && view.members.some((member) => isAwaited(state, round, member))
+  return !round.expired && view.members.some((member) => isAwaited(state, view, round, member))
 }
 
 /** Whether a member's PROMISE is still missing, and worth waiting for. */
-function isAwaited(state: State, { promises, refusals }: RoundState, member: Member): boolean {
+function isAwaited(
+  state: State,
+  view: ViewState,
+  { promises, refusals }: RoundState,
+  member: Member,
+): boolean {
   const key = memberKey(member)
   if (promises.has(key)) return false
 
@@ -60,7 +67,7 @@ function isAwaited(state: State, { promises, refusals }: RoundState, member: Mem
   if (refusals.get(key)?.stranger) return false
 
   // A member that has been late too often is no longer waited for (R5.47).
-  return hasWaitBudget(state, key) || isAwaitedForChange(state, member)
+  return hasWaitBudget(state, view, key) || isAwaitedForChange(state, member)
 }
 
 /**

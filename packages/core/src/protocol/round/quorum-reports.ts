@@ -10,16 +10,19 @@ import type { InputOf } from '../input.ts'
 import { notify } from '../output.ts'
 import type { State } from '../state.ts'
 import { refuse } from './refuse.ts'
+import type { ViewState } from './round-state.ts'
 import { rankOf } from './takeover.ts'
 import { votesIn } from './votequorum.ts'
 
 export function onQuorum(state: State, { quorate, ring }: InputOf<'quorum'>): void {
   state.quorum = { quorate, ring }
-  if (state.voters.policy !== 'votequorum' || state.promise === null) return
 
-  const reported = state.promise.quorum
+  const { view } = state
+  if (state.voters.policy !== 'votequorum' || !view?.promise) return
+
+  const reported = view.promise.quorum
   const isUnchanged = reported?.quorate === quorate && sameRing(reported.ring, ring)
-  if (!isUnchanged) requestRound(state)
+  if (!isUnchanged) requestRound(state, view)
 }
 
 /** Records that a node was fenced, which may allow a waiting group to continue without it. */
@@ -32,8 +35,9 @@ export function onFenced(state: State, report: InputOf<'fenced'>): void {
 
   if (votesIn(state.epoch, nodeid)) state.fenced.add(nodeid)
 
-  const isWaitingForEpoch = !state.active && state.view !== null
-  if (isWaitingForEpoch && state.voters.policy === 'votequorum') requestRound(state)
+  const { view } = state
+  const isWaitingForEpoch = !state.active && view !== null
+  if (isWaitingForEpoch && state.voters.policy === 'votequorum') requestRound(state, view)
 }
 
 /**
@@ -52,10 +56,10 @@ function mayStillBeRunning(
 }
 
 /** Schedules a round if this replica is the coordinator, and otherwise asks the coordinator for one. */
-function requestRound(state: State): void {
+function requestRound(state: State, view: ViewState): void {
   if (rankOf(state) === 0) {
-    state.roundWanted = true
-  } else if (state.promise !== null) {
+    view.roundWanted = true
+  } else if (view.promise !== null) {
     refuse(state, state.promised, 'quorum')
   }
 }

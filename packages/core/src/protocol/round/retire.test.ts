@@ -41,7 +41,7 @@ function assertRetired(ensemble: Ensemble, id: number, words: string): void {
   const { state, stopped } = ensemble.actor(id)
 
   assert.equal(
-    { active: state.active, obstacle: state.obstacle, stopped, words: ensemble.words(id) },
+    { active: state.active, obstacle: state.view?.obstacle, stopped, words: ensemble.words(id) },
     { active: false, obstacle: { reason: 'replaced' }, stopped: null, words },
   )
 }
@@ -76,7 +76,8 @@ test('standbys and learners retire like voters', () => {
 
 testRule(test, 'any message that names the later group ends the epoch', 'retires-in-epoch', (protocol) => {
   const { ensemble } = withTwoSides(3, protocol)
-  const { group, source } = ensemble.actor(3).state
+  const { group, digests } = ensemble.actor(3).state
+  const { source } = digests
   assert.ok(group)
 
   ensemble.submit(1, 'late')
@@ -218,7 +219,7 @@ test('with votequorum, a retired voter is reported as missing, and not as anothe
   ensemble.quorum([1, 2], false)
   ensemble.pass(2000)
 
-  assert.is(ensemble.actor(2).state.obstacle?.reason, 'no-quorum')
+  assert.is(ensemble.actor(2).state.view?.obstacle?.reason, 'no-quorum')
 })
 
 test.run()

@@ -15,8 +15,10 @@ export function retireIfReplaced(state: State, other: GroupId | null): void {
 
   leaveEpoch(state)
   dropInstall(state)
-  state.promise = null
-  state.round = null
+  if (state.view !== null) {
+    state.view.promise = null
+    state.view.round = null
+  }
 
   markReplaced(state, other.startedMs)
   reportObstacle(state, { reason: 'replaced' })

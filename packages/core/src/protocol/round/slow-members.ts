@@ -13,8 +13,9 @@
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import { type Member, type Process, sameMember } from '../../model/identity.ts'
+import { reserveBallots } from '../disk.ts'
 import type { State } from '../state.ts'
-import { memberKey, type PromiseState } from './round-state.ts'
+import { memberKey, type PromiseState, type ViewState } from './round-state.ts'
 import { resetTakeover } from './takeover.ts'
 
 /** Number of ballots in one reservation. Any that are unused at a restart are skipped. */
@@ -39,26 +40,26 @@ const holdBackCollections = 25
 
 /** Called when a round is over. Reserves the next ballots if the PROMISE is still waiting for the disk. */
 export function reserveIfLate(state: State): void {
-  const { promise, promised, reserved } = state
-  if (promise === null || promise.pending === null) return
+  const { view, promised, disk } = state
+  if (!view?.promise?.pending) return
 
-  const hasBallotsLeft = compareBallots(promised, reserved) < 0
+  const hasBallotsLeft = compareBallots(promised, disk.reserved) < 0
   if (hasBallotsLeft) return
 
-  state.reserved = { ...promised, number: promised.number + reservedBallots }
-  state.unsaved = true
+  reserveBallots(state, { ...promised, number: promised.number + reservedBallots })
 }
 
 /** Returns the ballot to store as promised. After a restart, every reserved ballot must count as promised. */
-export function ballotToStore({ promised, reserved }: State): Ballot {
-  return compareBallots(reserved, promised) > 0 ? reserved : promised
+export function ballotToStore({ promised, disk }: State): Ballot {
+  return compareBallots(disk.reserved, promised) > 0 ? disk.reserved : promised
 }
 
 // Wait budgets (R5.47)
 
 /** Charges the sender of a PROMISE for the time since the round's previous message, unless it was prompt. */
-export function chargeWait(state: State, promise: PromiseState, from: Process): void {
-  const { nowMs, waitBudgets, collectionMs, timeouts } = state
+export function chargeWait(state: State, view: ViewState, promise: PromiseState, from: Process): void {
+  const { nowMs, timeouts } = state
+  const { waitBudgets, collectionMs } = view
   const key = memberKey(from)
   const budget = waitBudgets.get(key) ?? { fullAtMs: 0, wasPrompt: false }
 
@@ -69,7 +70,7 @@ export function chargeWait(state: State, promise: PromiseState, from: Process): 
   if (isPrompt && budget.wasPrompt) {
     // Two prompt PROMISEs in a row refill the budget.
     budget.fullAtMs = 0
-  } else if (!isPrompt && hasWaitBudget(state, key)) {
+  } else if (!isPrompt && hasWaitBudget(state, view, key)) {
     const costMs = Math.min(waitMs, collectionMs)
     budget.fullAtMs = Math.max(nowMs, budget.fullAtMs) + refillFactor * costMs
   }
@@ -79,11 +80,11 @@ export function chargeWait(state: State, promise: PromiseState, from: Process): 
 }
 
 /** Whether a member has any budget left. A full budget is as long as the maximum collection timeout. */
-export function hasWaitBudget({ nowMs, waitBudgets, pauseMs, timeouts }: State, key: string): boolean {
+export function hasWaitBudget({ nowMs, timeouts }: State, view: ViewState, key: string): boolean {
   // A replica that was paused itself cannot tell which of the others are slow (R5.48).
-  if (pauseMs > 0) return true
+  if (view.pauseMs > 0) return true
 
-  const fullAtMs = waitBudgets.get(key)?.fullAtMs ?? 0
+  const fullAtMs = view.waitBudgets.get(key)?.fullAtMs ?? 0
   const spentMs = (fullAtMs - nowMs) / refillFactor
   return spentMs < timeouts.collectionMsMax
 }
@@ -101,9 +102,10 @@ export function isAwaitedForChange({ change, voters, epoch }: State, member: Mem
 
 /** Records a pause if a round's timer is so far overdue that the process cannot have been running. */
 export function recordPauseIfLate(state: State, lateMs: number): void {
-  if (lateMs <= pauseCollectionsMin * state.timeouts.collectionMs) return
+  const { view } = state
+  if (view === null || lateMs <= pauseCollectionsMin * state.timeouts.collectionMs) return
 
-  state.pauseMs = Math.max(state.pauseMs, Math.min(lateMs, pauseMsMax))
+  view.pauseMs = Math.max(view.pauseMs, Math.min(lateMs, pauseMsMax))
 
   // Defer the takeover, so that the replica first reads the messages that have piled up. It does not do this
   // twice in a row, or it might never take over.
@@ -114,7 +116,7 @@ export function recordPauseIfLate(state: State, lateMs: number): void {
 }
 
 /** Returns the extra takeover delay for a replica that was paused and is not in the others' epoch. */
-export function holdBackMs({ pauseMs, active, promise, timeouts }: State): number {
-  const isOutsideEpoch = !active && promise?.isInstalled === true
-  return pauseMs > 0 && isOutsideEpoch ? holdBackCollections * timeouts.collectionMsMax : 0
+export function holdBackMs({ view, active, timeouts }: State): number {
+  const isOutsideEpoch = !active && view?.promise?.isInstalled === true
+  return isOutsideEpoch && view.pauseMs > 0 ? holdBackCollections * timeouts.collectionMsMax : 0
 }

@@ -292,7 +292,7 @@ for (const changed of [1, 3]) {
 
       const needed = { protocol: 1, machine: 1 }
       const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
-      assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
+      assert.equal(ensemble.actor(changed).state.view?.obstacle, obstacle)
     },
   )
 }
@@ -304,9 +304,12 @@ test('a group does not start if command names differ, and the report blames the 
   ensemble.view(all)
   ensemble.deliver()
 
-  const { group, obstacle } = ensemble.actor(1).state
+  const { group, view } = ensemble.actor(1).state
   const needed = { protocol: 1, machine: 1 }
-  assert.equal([group, obstacle], [null, { reason: 'version', needed, nodeids: [1], names: addsRefund }])
+  assert.equal(
+    [group, view?.obstacle],
+    [null, { reason: 'version', needed, nodeids: [1], names: addsRefund }],
+  )
 })
 
 test('the group keeps its version while the builds disagree on the names in the next version', () => {

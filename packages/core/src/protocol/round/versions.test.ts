@@ -34,7 +34,7 @@ test('a group without a common version does not start, and reports which members
   assert.is(ensemble.actor(1).state.group, null)
 
   const needed = { protocol: 1, machine: 2 }
-  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'version', needed, nodeids: [1] })
+  assert.equal(ensemble.actor(1).state.view?.obstacle, { reason: 'version', needed, nodeids: [1] })
 })
 
 test('the agreed version is raised only if every voter participates', () => {
@@ -68,9 +68,9 @@ test('if too few members can run the agreed version, no epoch starts and the inc
   ensemble.view([1, 2, 3])
   ensemble.deliver()
 
-  const { active, obstacle } = ensemble.actor(1).state
+  const { active, view } = ensemble.actor(1).state
   assert.not(active)
-  assert.equal(obstacle, { reason: 'version', needed: { protocol: 1, machine: 2 }, nodeids: [2, 3] })
+  assert.equal(view?.obstacle, { reason: 'version', needed: { protocol: 1, machine: 2 }, nodeids: [2, 3] })
 })
 
 for (const tooOld of [1, 3, 4]) {
@@ -191,7 +191,7 @@ test('a joiner that cannot run the committed entries is reported if nothing can 
   ensemble.pass(1000)
 
   const needed = { protocol: 1, machine: 1 }
-  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'version', needed, nodeids: [2] })
+  assert.equal(ensemble.actor(1).state.view?.obstacle, { reason: 'version', needed, nodeids: [2] })
 })
 
 test('a replica that was wrongly left out can ask for rounds again once it accepts an INSTALL', () => {
@@ -199,7 +199,7 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
 
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'promise')
-  const realPromise = ensemble.actor(2).state.promise
+  const realPromise = ensemble.actor(2).state.view?.promise
   assert.ok(realPromise)
 
   const { ballot } = realPromise
@@ -210,7 +210,7 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
   const fields = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
   const agreed = { protocol: 1, machine: 9, names: [] }
   ensemble.inject(3, 2, { type: 'promise', ballot, ...fields, agreed } as unknown as PromiseMessage)
-  assert.is(ensemble.actor(3).state.uncounted, 'left-out')
+  assert.is(ensemble.actor(3).state.view?.uncounted, 'left-out')
 
   ensemble.deliver()
   assert.ok(ensemble.actor(3).state.active)

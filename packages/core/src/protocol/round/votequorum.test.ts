@@ -62,7 +62,7 @@ test('the voter that has taken over can restart alone, and the other one cannot'
   fence(ensemble, 2, 1)
 
   assert.ok(commits(ensemble, 1, 'restarted'))
-  assert.equal(ensemble.actor(2).state.obstacle, {
+  assert.equal(ensemble.actor(2).state.view?.obstacle, {
     reason: 'no-quorum',
     missing: [1],
     evidence: { data: 'behind', nodeids: [1] },
@@ -267,7 +267,7 @@ test('fencing unblocks the group if the disk of a voter with reserved ballots ha
   node2.slow = false
   ensemble.sync(2)
   ensemble.pass(60_000)
-  assert.ok(node2.state.reservedOnDisk.number > node2.state.promised.number)
+  assert.ok(node2.state.disk.reservedOnDisk.number > node2.state.promised.number)
 
   node2.slow = true
   meet(ensemble, [1, 2])
@@ -285,7 +285,7 @@ test("a returning voter's clock counts towards the time of day", () => {
   meet(ensemble, [1, 2])
 
   assert.ok(commits(ensemble, 2, 'later'))
-  assert.ok(ensemble.actor(2).state.timeOfDay.offsetMs < 60_000)
+  assert.ok(ensemble.actor(2).state.clocks.timeOfDay.offsetMs < 60_000)
 })
 
 test('with policy majority, a leaving voter remains a voter', () => {

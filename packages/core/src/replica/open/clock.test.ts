@@ -121,12 +121,12 @@ test('the loop reads the wall clock every second, even if nothing else happens',
   const loop = createLoop(clock)
 
   loop.start({ nodeid: 1, pid: 1 })
-  assert.is(loop.engine.state.wallOffsetMs, 5000)
+  assert.is(loop.engine.state.clocks.wallOffsetMs, 5000)
 
   for (const offsetMs of [9000, 3000]) {
     clock.offsetMs = offsetMs
     clock.pass(1000)
-    assert.is(loop.engine.state.wallOffsetMs, offsetMs)
+    assert.is(loop.engine.state.clocks.wallOffsetMs, offsetMs)
   }
 
   loop.stop()

@@ -37,7 +37,7 @@ export function runClusterManager(group: Group, replica: Replica, random: Random
     if (isCommitting && random.oneIn(partitionOneIn)) world.injectFault('partition', nodeid)
   } else if (random.oneIn(healOneIn)) {
     world.injectFault('heal', nodeid)
-  } else if (state.obstacle !== null && random.oneIn(fenceOneIn)) {
+  } else if (state.view?.obstacle && random.oneIn(fenceOneIn)) {
     const victim = random.pick(missingVoters)
     fence(group, victim, random)
     reportFenced(group, victim, world.ringOf(nodeid))

@@ -131,7 +131,7 @@ export const replicaEventKinds = [
   'operator returns the votes after a recovery',
 
   // Voter changes
-  'change of the voters ordered',
+  'change of the voters requested',
   'change of the voters withdrawn',
   'joint epoch installed',
   'joint epoch replaces all voters',

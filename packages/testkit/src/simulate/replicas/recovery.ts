@@ -30,7 +30,7 @@ export function maybeActInHaste(group: Group, { nodeid, state }: Replica, random
 
   // Every configuration must list the node, or empty voters could start another group while it is away.
   const alwaysListedCount = setting.listsStandbys ? eligibleCount(setting) : setting.voters.nodeids.length
-  const isTempted = random.oneIn(state.obstacle === null ? recoverAnyOneIn : recoverBlockedOneIn)
+  const isTempted = random.oneIn(state.view?.obstacle ? recoverBlockedOneIn : recoverAnyOneIn)
   if (!isTempted || nodeid > alwaysListedCount || !group.invariants.histories.hasCommits) return
 
   census.count('operator recovers in haste')

@@ -63,6 +63,6 @@ function captureState(state: State): StateBefore {
     certain: state.certain,
     possible: state.possible,
     last: state.log.last,
-    hasOpenReads: state.reads.length > 0,
+    hasOpenReads: state.reads.queue.length > 0,
   }
 }

@@ -48,7 +48,8 @@ export class MemoryBounds {
   }
 
   #checkRetained(nodeid: number, state: State): void {
-    const { log, applied, written, writes, adoptions, donor, snapshotWanted, limits } = state
+    const { log, applied, adoptions, donor, snapshotWanted, limits } = state
+    const { written, writes } = state.disk
     if (snapshotWanted) return
 
     // The replica's next ack carries the chain at the acked index, so the log must still include that index.
