@@ -20,7 +20,7 @@ interface Chunk {
 type OpenContainer = Iterator<unknown, void>
 
 export class ChunkEncoder {
-  readonly #writer = new Writer(snapshotDepthMax)
+  readonly #writer: Writer
 
   /** Outermost first. */
   readonly #openContainers: OpenContainer[]
@@ -30,8 +30,13 @@ export class ChunkEncoder {
 
   #error: unknown = null
 
-  /** @param value anything `encode` accepts, which may also contain tables. It must not change afterwards */
-  constructor(value: unknown) {
+  /**
+   * @param value anything that `encode` accepts, which may also contain tables. It must not change afterwards
+   * @param describePath formats the keys that lead to a value that cannot be encoded, for the error message
+   */
+  constructor(value: unknown, describePath?: (path: readonly unknown[]) => string) {
+    this.#writer = new Writer(snapshotDepthMax, describePath)
+
     // Treat the value as the only item of a container without a head.
     const root = [value].values()
     this.#openContainers = [root]

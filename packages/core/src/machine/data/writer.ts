@@ -33,10 +33,13 @@ export class Writer {
   readonly path: unknown[] = []
 
   readonly #depthMax: number
+  readonly #describePath: typeof describePath
   #buffer = Buffer.allocUnsafeSlow(initialBufferBytes)
   #position = 0
 
-  constructor(depthMax: number) {
+  /** @param describe formats `path` for an error message */
+  constructor(depthMax: number, describe: typeof describePath = describePath) {
+    this.#describePath = describe
     this.#depthMax = depthMax
   }
 
@@ -145,7 +148,8 @@ export class Writer {
   }
 
   #fail(description: string, hint: string = supportedTypesHint): never {
-    const subject = this.path.length === 0 ? 'The value itself' : `The value at ${describePath(this.path)}`
+    const subject =
+      this.path.length === 0 ? 'The value itself' : `The value at ${this.#describePath(this.path)}`
     throw new QuorateError('Unserializable', `${subject} is ${description}: ${hint}`)
   }
 

@@ -12,6 +12,7 @@ import type { GroupId } from '../../model/group.ts'
 import { noTimeOfDay, type TimeOfDay } from '../../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
+import { describePath } from '../data/describe.ts'
 import { defaultMachineLimits, type MachineLimits } from '../define/limits.ts'
 import type { Machine } from '../define/machine.ts'
 import { lowestVersion } from '../define/versions.ts'
@@ -166,7 +167,13 @@ function createEncoder(
     metadata: metadata.encoded,
   }
 
-  return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
+  const snapshot = [magic, format, machine.name, state.versions.machine, group, application]
+  const applicationIndex = snapshot.length - 1
+
+  // Users know the application's part as `state`, and not by its position in the snapshot.
+  return new ChunkEncoder(snapshot, (path) =>
+    path[0] === applicationIndex ? `state${describePath(path.slice(1))}` : describePath(path),
+  )
 }
 
 /**

@@ -26,9 +26,6 @@ interface ParticipationStatus {
 
 const minuteMs = 60_000
 
-/** How the encoder's error messages refer to the machine's state: by its position in the snapshot. */
-const statePathInSnapshot = '[5]'
-
 // Failed calls
 
 export function notAFunction(argumentName: string, value: unknown, example: string): QuorateError {
@@ -181,7 +178,7 @@ function nodeVersionHint(storedVersion: StoredDigest['nodeVersion']): string {
 
 export function snapshotFailed(cause: unknown): QuorateError {
   const code = cause instanceof QuorateError ? cause.code : 'MachineFailed'
-  const reason = messageOf(cause).replace(statePathInSnapshot, 'state')
+  const reason = messageOf(cause)
   const hint = code === 'Unserializable' ? '. A reducer has changed the state without using its draft' : ''
 
   const message = `The machine's state cannot be encoded as a snapshot: ${reason}${hint}`

@@ -246,7 +246,8 @@ function checkNodeChanges({ add, remove, dryRun }: NodeChanges & { readonly dryR
 
   const conflictingNode = add.find((nodeid) => remove.includes(nodeid))
   if (conflictingNode !== undefined) {
-    badOption(`replica.admin.changeVoters: node ${conflictingNode} cannot be both added and removed`)
+    // The message does not name this method, because a server passes it on to operators.
+    badOption(`Node ${conflictingNode} cannot be both added and removed`)
   }
 
   if (typeof dryRun !== 'boolean') {

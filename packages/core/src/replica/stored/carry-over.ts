@@ -58,13 +58,9 @@ export async function carryOver(
 
 /** Records the edited definition as the one that the group runs, if it can handle the pending work. */
 function adoptDefinition(group: GroupState, definition: Machine): void {
-  try {
-    reconcilePendingWork(definition, group.timers, group.effects)
-  } catch (cause) {
-    // The rest of the message is advice on migrations, which does not apply here.
-    const [firstSentence = ''] = (cause as Error).message.split('. ')
-    throw new QuorateError('UnknownReducer', firstSentence, { cause })
-  }
+  reconcilePendingWork(definition, group.timers, group.effects, (message) => {
+    throw new QuorateError('UnknownReducer', message)
+  })
 
   group.versions = { ...group.versions, names: listNames(definition) }
   group.limits = definition.limits

@@ -79,10 +79,7 @@ function copyNodeLists({ from, to, waitingFor }: Record<'from' | 'to' | 'waiting
 function rethrowForClient(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
 
-  // Drop the method name, which means nothing to an operator, and capitalize the word that follows it.
-  const message = error.message.replace('replica.admin.changeVoters: n', 'N')
-
-  if (error.code === 'Rejected') throw new RequestError(409, 'rejected', message)
-  if (error.code === 'BadOption') throw new RequestError(400, 'bad-request', message)
+  if (error.code === 'Rejected') throw new RequestError(409, 'rejected', error.message)
+  if (error.code === 'BadOption') throw new RequestError(400, 'bad-request', error.message)
   throw error
 }
