@@ -3,7 +3,8 @@
 // process is listening, so we have to check for an impostor ourselves.
 
 import { existsSync } from 'node:fs'
-import { CorosyncError } from './errors.ts'
+import { type Explanation, formatExplanation } from '@quorate/util'
+import { CorosyncError, type CorosyncErrorCode } from './errors.ts'
 import { socketNameBytesMax, type UnixPeer, unixListener } from './unix-sockets.ts'
 
 /** Corosync's services, each of which listens on a socket of the same name. */
@@ -12,6 +13,16 @@ export const corosyncServices = ['cfg', 'cmap', 'cpg', 'quorum', 'votequorum'] a
 export type CorosyncService = (typeof corosyncServices)[number]
 
 const rootUid = 0
+
+/** The process that listens on one of Corosync's sockets is an impostor, or accepts no connections. */
+export class ListenerError extends CorosyncError {
+  readonly explanation: Explanation
+
+  constructor(code: CorosyncErrorCode, call: string, explanation: Explanation) {
+    super(code, call, `${formatExplanation(explanation)}.`)
+    this.explanation = explanation
+  }
+}
 
 /**
  * Returns the daemon that listens on a service's socket, or `null` if nothing is listening. The probe sends
@@ -22,7 +33,7 @@ const rootUid = 0
  * library) is all it needs to truncate the client's files.
  *
  * @param call what the caller is about to run, for the error message
- * @throws {CorosyncError} `CS_ERR_SECURITY` if the listener runs neither as root nor as our own user;
+ * @throws {ListenerError} `CS_ERR_SECURITY` if the listener runs neither as root nor as our own user;
  * `CS_ERR_TRY_AGAIN` if it is not accepting connections
  */
 export function findDaemon(service: CorosyncService, call: string): UnixPeer | null {
@@ -31,15 +42,17 @@ export function findDaemon(service: CorosyncService, call: string): UnixPeer | n
   return listener
 }
 
-/** @throws {CorosyncError} `CS_ERR_SECURITY` if the peer runs neither as root nor as our own user */
+/** @throws {ListenerError} `CS_ERR_SECURITY` if the peer runs neither as root nor as our own user */
 export function checkPeer({ pid, uid }: UnixPeer, service: CorosyncService, call: string): void {
   const isTrusted = uid === rootUid || uid === process.geteuid?.()
   if (isTrusted) return
 
-  const hint =
-    `Rejected the process on Corosync's socket @${service} (uid ${uid}, pid ${pid}), ` +
-    'because it does not run as root. Kill it, and restart Corosync.'
-  throw new CorosyncError('CS_ERR_SECURITY', call, hint)
+  throw new ListenerError('CS_ERR_SECURITY', call, {
+    message:
+      `Rejected the process on Corosync's socket @${service} (uid ${uid}, pid ${pid}), ` +
+      'because it does not run as root',
+    hint: 'Kill it, and restart Corosync',
+  })
 }
 
 function findListener(service: CorosyncService, call: string): UnixPeer | null {
@@ -48,10 +61,10 @@ function findListener(service: CorosyncService, call: string): UnixPeer | null {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
 
-    const hint =
-      `The process that listens on Corosync's socket @${service} accepts no connections. ` +
-      'Find it with "ss -xlp".'
-    throw new CorosyncError('CS_ERR_TRY_AGAIN', call, hint)
+    throw new ListenerError('CS_ERR_TRY_AGAIN', call, {
+      message: `The process that listens on Corosync's socket @${service} accepts no connections`,
+      hint: 'Find it with "ss -xlp"',
+    })
   }
 }
 

@@ -3,7 +3,7 @@
 
 export { checkObject, checkType, encodeFlags, lookUp, rejectArgument } from './arguments.ts'
 export { callHandler, trampoline } from './callbacks.ts'
-export { type CorosyncService, corosyncServices, findDaemon } from './daemon.ts'
+export { type CorosyncService, corosyncServices, findDaemon, ListenerError } from './daemon.ts'
 export { CorosyncError, type CorosyncErrorCode } from './errors.ts'
 export {
   checkHandleOptions,

@@ -3,6 +3,7 @@
 export { createByName } from './by-name.ts'
 export { recognizeCopies } from './copies.ts'
 export { durationForm, parseDuration } from './durations.ts'
+export { type Explanation, formatExplanation } from './explanation.ts'
 export { allowManyListeners } from './listeners.ts'
 export { pause } from './pause.ts'
 export { checkSignalOption, signalOptionProblem } from './signal-option.ts'

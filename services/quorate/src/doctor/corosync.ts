@@ -3,7 +3,7 @@
 // Most checks depend on a probe, a harmless query that shows whether the daemon responds and whether it
 // admits the calling user. They are skipped if the probe fails.
 
-import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
+import { corosyncServices, findDaemon, ListenerError } from '@quorate/corosync-ffi'
 import {
   describeStrays,
   hungCorosyncHint,
@@ -78,11 +78,10 @@ async function checkDaemon(
     const listeners = corosyncServices.map((service) => findDaemon(service, 'doctor'))
     pid = listeners.find((listener) => listener !== null)?.pid
   } catch (error) {
-    if (!(error instanceof CorosyncError)) throw error
+    if (!(error instanceof ListenerError)) throw error
 
-    // The hint's first sentence names the problem, and its second sentence the fix.
-    const [problem = '', fix = ''] = `${error.hint}`.split(/\.(?: |$)/)
-    return skipDependentChecks(failed(problem, fix))
+    const { message, hint } = error.explanation
+    return skipDependentChecks(failed(message, hint))
   }
 
   if (pid !== undefined) return checkRunningDaemon(pid, signal)

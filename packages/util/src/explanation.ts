@@ -1,0 +1,16 @@
+// Keeps a problem's cause apart from the advice until both are printed, so that code that needs only one of
+// them, or wants to replace the advice, never has to split a message.
+
+/** Neither field has a final period. */
+export interface Explanation {
+  /** What is wrong. */
+  readonly message: string
+
+  /** What to do about it. */
+  readonly hint: string
+}
+
+/** Joins the message and the hint, without a final period. */
+export function formatExplanation({ message, hint }: Explanation): string {
+  return `${message}. ${hint}`
+}
