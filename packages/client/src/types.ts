@@ -577,6 +577,8 @@ export interface ClusterOperations {
       | {
           /** The event that must happen first. Then send the command again. */
           readonly waitingFor: string
+          /** The job runs that must finish, such as `run 7 of backup`. */
+          readonly runs?: readonly string[] | undefined
         }
     /** Drains a node, and takes its vote. It then stops, and leaves the node list. */
     remove(input: { readonly node: number; readonly killJobs?: boolean | undefined }):
@@ -587,6 +589,8 @@ export interface ClusterOperations {
       | {
           /** The event that must happen first. Then send the command again. */
           readonly waitingFor: string
+          /** The job runs that must finish, such as `run 7 of backup`. */
+          readonly runs?: readonly string[] | undefined
         }
   }
   readonly queries: {

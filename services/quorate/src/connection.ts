@@ -29,17 +29,17 @@ export const quorate: ServiceInfo = {
   },
 
   nameEffects(keys) {
-    return keys.filter((key) => !mentionsEnclosingRun(key)).map((key) => key.replace(/^jobs\//, ''))
+    return keys.map((key) => key.replace(/^jobs\//, '')).filter((name) => !isEnclosingRun(name))
   },
 }
 
 /**
- * Returns whether `text` mentions the job run that started this process. A command must not wait for that
- * run, because it would be waiting for itself.
+ * Returns whether an effect, named by its key within the jobs service, is the job run that started this
+ * process. A command must not wait for that run, because it would be waiting for itself.
  */
-export function mentionsEnclosingRun(text: string): boolean {
+export function isEnclosingRun(effectKey: string): boolean {
   const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
-  return run !== undefined && text.includes(`run ${run} of ${job}`)
+  return run !== undefined && effectKey === `run ${run} of ${job}`
 }
 
 /** Adds the options that tell a command how to reach the nodes, such as `--url`. */

@@ -164,7 +164,7 @@ export const commands = {
 
       const unfinishedRuns = await ensureDraining(node, nodeid)
       if (unfinishedRuns.length > 0 && !killJobs) {
-        return { waitingFor: `node ${nodeid} to finish ${unfinishedRuns.join(', ')}` }
+        return { waitingFor: `node ${nodeid} to finish ${unfinishedRuns.join(', ')}`, runs: unfinishedRuns }
       }
 
       // The command is now partly applied, so any further failure must be reported with an unknown outcome.

@@ -35,6 +35,7 @@ export const nodeListChanges = z.object({
 /** The result of a command that cannot complete yet. */
 export const waitingResult = z.object({
   waitingFor: z.string().describe('The event that must happen first. Then send the command again'),
+  runs: z.array(z.string()).optional().describe('The job runs that must finish, such as `run 7 of backup`'),
 })
 
 export const invitationResult = z.object({

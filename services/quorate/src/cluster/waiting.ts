@@ -11,7 +11,7 @@ import {
   unresponsive,
   withoutRepeats,
 } from '@quorate/server/internal/commands'
-import { mentionsEnclosingRun } from '../connection.ts'
+import { isEnclosingRun } from '../connection.ts'
 import { exitCodes, hasErrorCode } from '../errors.ts'
 import type { ClusterClient } from './client.ts'
 
@@ -32,6 +32,12 @@ const voteTimeoutMs = 5_000
 /** Repeated commands slow down gradually, because each one is audited, and a job may take hours to finish. */
 const backoffFactor = 1.05
 
+/** The result of a command that cannot complete yet. See `waitingResult`. */
+interface Waiting {
+  readonly waitingFor: string
+  readonly runs?: readonly string[] | undefined
+}
+
 /**
  * Submits a command repeatedly until it no longer responds with `waitingFor`.
  *
@@ -39,22 +45,22 @@ const backoffFactor = 1.05
  * @throws {CliError} if the command waits for the very job that this process belongs to
  */
 export async function submitUntilDone<Result extends object>(
-  submit: () => Promise<Result | { readonly waitingFor: string }>,
+  submit: () => Promise<Result | Waiting>,
   io: Io,
 ): Promise<Result> {
   const reportWait = createWaitReporter(io)
   let delayMs = pollIntervalMs
 
   for (let attempt = 1; ; attempt++) {
-    const result = await submit().catch((error) => {
+    const result = await submit().catch((error): Waiting => {
       // Once the wait has started, an outage only prolongs it.
       if (attempt > 1 && hasErrorCode(error, 'unavailable')) return { waitingFor: 'a node to respond' }
       throw error
     })
     if (!('waitingFor' in result)) return result
 
-    const { waitingFor } = result
-    if (mentionsEnclosingRun(waitingFor)) {
+    const { waitingFor, runs = [] } = result
+    if (runs.some(isEnclosingRun)) {
       throw new CliError(
         exitCodes.failure,
         plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`),
