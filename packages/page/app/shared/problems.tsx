@@ -3,7 +3,7 @@
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { linkTo } from './address.ts'
-import { findProblemSubjects, rewordHints, type Subject } from './subjects.ts'
+import { chooseHint, findProblemSubjects, type Subject } from './subjects.ts'
 
 export function SubjectLinks({ subjects }: { readonly subjects: readonly Subject[] }): JSX.Element {
   return (
@@ -23,7 +23,7 @@ export function HealthSummary({ status: { standing, problems } }: { readonly sta
 
   return (
     <>
-      {rewordHints(standing.message)}
+      {firstCritical ? `${firstCritical.message}. ${chooseHint(firstCritical)}` : standing.message}
       {firstCritical && <SubjectLinks subjects={findProblemSubjects(firstCritical)} />}
     </>
   )
@@ -40,7 +40,7 @@ export function Problems({ status: { problems } }: { readonly status: Status }):
       <ul>
         {listed.map((problem, index) => (
           <li key={index} class={problem.isCritical ? 'critical' : undefined} title={problem.code}>
-            <b>{problem.message}.</b> <span>{rewordHints(problem.hint)}.</span>
+            <b>{problem.message}.</b> <span>{chooseHint(problem)}.</span>
             <SubjectLinks subjects={findProblemSubjects(problem)} />
           </li>
         ))}

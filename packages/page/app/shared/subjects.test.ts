@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { findEventSubjects, findProblemSubjects, type Subject, shellHints } from './subjects.ts'
+import { findEventSubjects, findProblemSubjects, pageHints, type Subject } from './subjects.ts'
 
 const sources = [
   'packages/server',
@@ -82,11 +82,11 @@ test('each kind of event has a link', () => {
   equal(toPaths(findEventSubjects({ kind: 'own', facts: { lock: 'a' } }, 1)), 'locks/a')
 })
 
-test('the nodes still use each hint that the page rewords', () => {
-  for (const { shell } of shellHints) {
+test('the nodes still report each problem for which the page has its own hint', () => {
+  for (const code of pageHints.keys()) {
     ok(
-      sources.some((text) => shell.test(text)),
-      shell.source,
+      sources.some((text) => text.includes(`'${code}'`)),
+      code,
     )
   }
 })

@@ -94,14 +94,19 @@ export function findEventSubjects(
   return groupWideEventKinds.includes(kind) ? [allNodes] : toNodeSubjects(reporter)
 }
 
-/** The nodes' hints recommend shell commands. Where the page can do the same, it uses its own wording. */
-export const shellHints: readonly { readonly shell: RegExp; readonly page: string }[] = [
-  { shell: /output with "quorate job logs"/, page: 'output' },
-  { shell: /with "quorate job history"/, page: 'in its history' },
-  { shell: /Run "\S+ node resume NODE"/, page: 'Resume a node' },
-  { shell: /until "\S+ node resume"/, page: 'until it is resumed' },
-]
+/** The nodes' hints recommend shell commands. Where the page can do the same thing, it has its own hint. */
+export const pageHints: ReadonlyMap<string, string> = new Map([
+  ['job-failing', 'See its output, and correct or pause the job'],
+  ['job-overdue', 'See why in its history'],
+  ['drained', 'Resume a node'],
+])
 
-export function rewordHints(message: string): string {
-  return shellHints.reduce((text, { shell, page }) => text.replace(shell, page), message)
+export function chooseHint({ code, hint }: Pick<Problem, 'code' | 'hint'>): string {
+  return pageHints.get(code) ?? hint
+}
+
+/** Returns an event's message. That of a drain is replaced, because it recommends a shell command. */
+export function describeEvent({ kind, facts, message }: GroupEvent): string {
+  const isDrained = kind === 'drain' && facts['until'] === 'resume'
+  return isDrained ? `Node ${facts['node']} is drained, and takes no new work until it is resumed` : message
 }

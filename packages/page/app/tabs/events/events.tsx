@@ -9,7 +9,7 @@ import { ErrorMessage, SearchField } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatClock, formatElapsed, formatExactTime } from '../../shared/format.ts'
 import { SubjectLinks } from '../../shared/problems.tsx'
-import { findEventSubjects, rewordHints } from '../../shared/subjects.ts'
+import { describeEvent, findEventSubjects } from '../../shared/subjects.ts'
 
 /** Maximum number of events to keep. Older events are dropped. */
 const eventsMax = 1_000
@@ -77,7 +77,7 @@ interface EventItemProps {
 }
 
 function EventItem({ event, gapMs }: EventItemProps): JSX.Element {
-  const { timeMs, kind, level, message } = event
+  const { timeMs, kind, level } = event
 
   return (
     <li class={level}>
@@ -87,7 +87,7 @@ function EventItem({ event, gapMs }: EventItemProps): JSX.Element {
       <div>
         <span class={level === 'warn' ? 'tag warn' : 'tag'}>{kind}</span>
         <span>
-          {rewordHints(message)}
+          {describeEvent(event)}
           <SubjectLinks subjects={findEventSubjects(event, status.value?.node ?? 0)} />
         </span>
         {gapMs > notableGapMs && <p class="hint">{`${formatElapsed(gapMs)} earlier:`}</p>}

@@ -58,19 +58,27 @@ const formatters = new Map<string, Formatter>(
   } satisfies Record<string, Formatter>),
 )
 
+type EntryRecord = Omit<LogRecord, 'index' | 'place' | 'timeMs' | 'node'>
+
+/** Returns the record's name, followed by its details. */
+export function formatEntryLine(record: EntryRecord): string {
+  return record.name + formatEntryDetails(record)
+}
+
 /**
- * Returns a line that starts with the record's name and, if the record was rejected or failed, ends with the
- * reason.
+ * Returns what follows the record's name, with a leading space unless it is empty. If the record was rejected
+ * or failed, it ends with the reason.
  */
-export function formatEntryLine(record: Omit<LogRecord, 'index' | 'place' | 'timeMs' | 'node'>): string {
+export function formatEntryDetails(record: EntryRecord): string {
   const { kind, service, name, outcome } = record
   const input = untag(record.input)
   const { code, message } = asFields(untag(record.detail))
 
   const formatterKey = kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`
   const summary = formatters.get(formatterKey)?.(asFields(input), input)
+  const description = summary || flatten(input)
 
-  let line = joinWords(name, summary || flatten(input))
+  let line = description === '' ? '' : ` ${description}`
   if (outcome !== 'done') line += ` (${outcome}: ${code ?? message})`
   return line.replace(/\s+/g, ' ')
 }

@@ -14,7 +14,7 @@ import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatClock, formatExactTime, formatFull, formatNumber } from '../../shared/format.ts'
 import { untag } from '../../shared/plain-values.ts'
 import { Rows } from '../../shared/rows.tsx'
-import { formatEntryLine } from './entry-line.ts'
+import { formatEntryDetails } from './entry-line.ts'
 import { StateAt } from './state-tree.tsx'
 import { type LogFilter, useRecords } from './use-records.ts'
 
@@ -151,7 +151,7 @@ function RecordSummary({ record }: { readonly record: LogRecord }): JSX.Element 
   return (
     <>
       <b>{record.name}</b>
-      {formatEntryLine(record).slice(record.name.length)}
+      {formatEntryDetails(record)}
     </>
   )
 }
