@@ -17,7 +17,8 @@ Applications should look at the \`code\` of an error. Its message is for people,
 
 ## HTTP responses
 
-The body of an error is \`{ "error": { "code", "message", … } }\`.
+The body of an error is \`{ "error": { "code", "message", … } }\`. If the message contains something that matters only in HTTP,
+such as a header to send or a field's place in the request, \`shortMessage\` has the message without it.
 
 - **503** means that this request was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same

@@ -61,6 +61,12 @@ test('the commands that `tls enable` prints fetch the CA certificate and detect 
   writeFileSync(file('ca.pem'), ca)
 })
 
+test('`quorate` recommends --ca if it does not trust a node', async () => {
+  const { problems } = await finish('kv', 'get', 'shop/size', '--url', url)
+
+  match(problems.join(), /Give the certificate of the CA with --ca/)
+})
+
 test('`quorate` and curl use a client certificate until it is revoked', async () => {
   const create = ['tls', 'client', 'shop', '--role', 'client', '--keys', 'shop/', '--out', file('shop')]
   is((await asOperator(...create)).code, 0)

@@ -1,6 +1,6 @@
 // Exports of `@quorate/client/internal`. They are meant for our own packages, and may change in any release.
 
-export { recognizeCopies, TransientMap } from '@quorate/util'
+export { type Explanation, formatExplanation, recognizeCopies, TransientMap } from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {
@@ -20,7 +20,7 @@ export { errorOf, failureOf } from './base/errors.ts'
 export { parseJson } from './base/json.ts'
 export { askMajority } from './base/majority.ts'
 export { placeholder, protectNames } from './base/names.ts'
-export { longWaitMs } from './base/nodes.ts'
+export { listNodeProblems, longWaitMs } from './base/nodes.ts'
 export { isRenewal } from './base/renewals.ts'
 export { policies } from './base/retry/policies.ts'
 export { readBatches } from './base/streams/watches.ts'

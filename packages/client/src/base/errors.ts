@@ -8,7 +8,7 @@ import { recognizeCopies } from '@quorate/util'
 import { NoResponse } from './channels/transport.ts'
 import type { NodeResponse, Outcome } from './request.ts'
 
-interface ServiceErrorOptions extends ErrorOptions {
+export interface ServiceErrorOptions extends ErrorOptions {
   /** Default: `unknown`. */
   readonly outcome?: Outcome
 
@@ -35,7 +35,7 @@ export class ServiceError extends Error {
    */
   readonly outcome: Outcome
 
-  /** Additional fields that the service reported with the error. */
+  /** Additional fields that the service reported with the error, or that the client added. */
   readonly details: Readonly<Record<string, unknown>>
 
   constructor(code: string, message: string, options: ServiceErrorOptions = {}) {
@@ -142,7 +142,8 @@ export function errorOf(response: NodeResponse): ServiceError {
   const failure = failureOf(response)
   if (failure === null || failure.code === 'internal') {
     const message = `${url} responded: ${describeResponse(response)}`
-    return new ServiceError('unexpected-response', message, { outcome })
+    const details = failure === null ? {} : { reportedCode: failure.code }
+    return new ServiceError('unexpected-response', message, { outcome, details })
   }
 
   // The outcome in the failure is dropped because it may cover only the last attempt.

@@ -7,7 +7,7 @@ import { createStandIn, listen } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
-import { Nodes } from './nodes.ts'
+import { listNodeProblems, Nodes } from './nodes.ts'
 
 test('the error lists every address of a host name if all connections fail', async () => {
   const { lookup } = dns
@@ -26,6 +26,22 @@ test('the error lists every address of a host name if all connections fail', asy
 })
 
 type LookupCallback = (error: null, addresses: readonly dns.LookupAddress[]) => void
+
+test('the error tells a node that cannot be reached from one that does not respond', async () => {
+  const silentUrl = await listen(createStandIn(() => {}))
+  const nodes = new Nodes(['http://127.0.0.1:1', silentUrl], { responseTimeoutMs: 1_000, deadlineMs: 0 })
+
+  const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((thrown) => thrown)
+  nodes.close()
+
+  equal(
+    listNodeProblems(error).map(({ url, kind }) => [url, kind]),
+    [
+      ['http://127.0.0.1:1', 'unreachable'],
+      [silentUrl, 'timeout'],
+    ],
+  )
+})
 
 test('a request other than a long poll is not aborted when the client switches nodes', async () => {
   const held: ServerResponse[] = []

@@ -6,9 +6,10 @@
 
 import { checkSignalOption } from './abort.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
+import type { FailureKind } from './channels/transport.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
-import { ServiceError } from './errors.ts'
+import { ServiceError, type ServiceErrorOptions } from './errors.ts'
 import type { Request } from './request.ts'
 import { type FinalResponse, type NextRequest, RetryLoop, type RetryOptions } from './retry/loop.ts'
 import { type Policy, policies } from './retry/policies.ts'
@@ -71,6 +72,18 @@ function checkOneIdentity(urls: readonly string[]): void {
   )
 }
 
+/** Why the last request to a node failed. */
+interface NodeProblem {
+  readonly url: string
+  readonly kind: FailureKind
+  readonly message: string
+}
+
+/** Returns the problems that led to an `unavailable` error. The list is empty if the client was closed. */
+export function listNodeProblems({ details }: ServiceError): readonly NodeProblem[] {
+  return (details['nodeProblems'] ?? []) as readonly NodeProblem[]
+}
+
 export class Nodes {
   readonly responseTimeoutMs: number
   readonly deadlineMs: number
@@ -88,7 +101,7 @@ export class Nodes {
   /** The nodes from `urls`, as opposed to the fallbacks. */
   readonly #primaryNodes: readonly Node[]
 
-  readonly #problems = new Map<Node, string>()
+  readonly #problems = new Map<Node, NodeProblem>()
   #currentIndex = 0
   readonly #closing = new AbortController()
 
@@ -179,7 +192,13 @@ export class Nodes {
 
   /** Describes the problem of each node whose last request failed. Empty if there is no such node. */
   get problems(): string {
-    return [...this.#problems].map(([{ url }, problem]) => `${url}: ${problem}`).join('; ')
+    return [...this.#problems.values()].map(({ url, message }) => `${url}: ${message}`).join('; ')
+  }
+
+  /** Creates an `unavailable` error, which lists the nodes' problems both after `summary` and as details. */
+  unavailableError(summary: string, options: Omit<ServiceErrorOptions, 'details'> = {}): ServiceError {
+    const details = { nodeProblems: [...this.#problems.values()] }
+    return new ServiceError('unavailable', `${summary}. ${this.problems}`, { ...options, details })
   }
 
   /** Fires when the client is closed, or its login ends. The reason is a `ServiceError`. */
@@ -204,10 +223,10 @@ export class Nodes {
    * Fails over from `node` to the next URL, taking along the calls that are waiting for changes. Has no
    * effect if `node` is no longer the current node.
    */
-  leave(node: Node, problem: string): void {
+  leave(node: Node, message: string, kind: FailureKind = 'other'): void {
     if (this.current !== node) return
 
-    this.#problems.set(node, problem)
+    this.#problems.set(node, { url: node.url, kind, message })
     if (this.all.length === 1) return
 
     this.#currentIndex = (this.#currentIndex + 1) % this.all.length

@@ -1,5 +1,5 @@
 import { allowManyListeners, timerMsMax } from '@quorate/util'
-import { ServiceError } from '../base/errors.ts'
+import type { Nodes } from '../base/nodes.ts'
 import type { RetryOptions } from '../base/retry/loop.ts'
 
 /**
@@ -12,7 +12,7 @@ import type { RetryOptions } from '../base/retry/loop.ts'
 export function waitWithin<T>(
   work: Promise<T>,
   { signal, untilMs = Number.POSITIVE_INFINITY }: RetryOptions,
-  nodes: { readonly problems: string },
+  nodes: Nodes,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const cleanUp = (): void => {
@@ -26,8 +26,7 @@ export function waitWithin<T>(
       if (signal?.aborted) {
         reject(signal.reason)
       } else {
-        const message = `No node could respond. ${nodes.problems}`
-        reject(new ServiceError('unavailable', message, { outcome: 'unapplied' }))
+        reject(nodes.unavailableError('No node could respond', { outcome: 'unapplied' }))
       }
     }
 

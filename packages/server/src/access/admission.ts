@@ -185,7 +185,9 @@ export class Admission {
     }
 
     if (presented !== null) throw explainDenial(node, presented, { isUpToDate })
-    throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
+
+    const shortMessage = 'This request needs an access token'
+    throw unauthorized(`${shortMessage}. In HTTP, send it as Authorization: Bearer TOKEN`, { shortMessage })
   }
 
   /** Returns `null` unless the token belongs to a user. */
@@ -342,5 +344,5 @@ function explainDenial(
   return new RequestError(503, 'no-quorum', message, { details: { outcome: 'unapplied' } })
 }
 
-const unauthorized = (message: string): RequestError =>
-  new RequestError(401, 'unauthorized', message, { headers: { 'www-authenticate': 'Bearer' } })
+const unauthorized = (message: string, details: object = {}): RequestError =>
+  new RequestError(401, 'unauthorized', message, { headers: { 'www-authenticate': 'Bearer' }, details })

@@ -96,6 +96,9 @@ export class Attempt {
   /** The credentials with which the request was sent. */
   credentials: CurrentCredentials | null = null
 
+  /** True once the node has been silent for too long. */
+  hasTimedOut = false
+
   readonly #signal: AbortSignal | undefined
   readonly #openAttempts: Attempts
   #resolve!: (outcome: NodeResponse | NoResponse | Promise<never>) => void
@@ -218,6 +221,7 @@ export class Attempt {
   /** A request that was sent stays open, because its node may only be slow (C3.5). */
   #reportSilence(inFlight: InFlightRequest): void {
     const message = `no response in ${Math.round(this.timeouts.responseTimeoutMs)} ms`
+    this.hasTimedOut = true
 
     if (inFlight.isSent) {
       this.#resolve(new Silence(message, true))
@@ -241,6 +245,7 @@ export class Attempt {
     const channel = this.inFlight?.channel
     if (channel !== undefined && channel.heardAtMs < performance.now() - waitedMs / 2) channel.retire()
 
+    this.hasTimedOut = true
     this.abort(`no response in ${Math.round(waitedMs)} ms`)
   }
 

@@ -62,7 +62,8 @@ export class HttpChannel implements Channel {
   }
 
   retire(): void {
-    this.#pendingProbe?.exchange.abort(new Error('no response to a probe'))
+    const timeout = Object.assign(new Error('no response to a probe'), { code: 'ETIMEDOUT' })
+    this.#pendingProbe?.exchange.abort(timeout)
     this.#pendingProbe = null
     this.transport.closeIdle()
   }

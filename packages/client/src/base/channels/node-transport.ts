@@ -12,6 +12,7 @@ import { openWebSocket } from './node-web-socket.ts'
 import { createClientContext } from './system-trust.ts'
 import {
   type Exchange,
+  type FailureKind,
   type Message,
   NoResponse,
   type Reply,
@@ -96,6 +97,15 @@ function closeIdleSockets(agent: Agent): void {
   }
 }
 
+/** OpenSSL's codes for a certificate that does not lead to a trusted CA. */
+const untrustedCodePattern = /SELF_SIGNED_CERT|^UNABLE_TO_(VERIFY|GET)_/
+
+function classifyError({ code = '', syscall }: NodeJS.ErrnoException): FailureKind {
+  if (syscall === 'connect') return 'unreachable'
+  if (code === 'ETIMEDOUT') return 'timeout'
+  return untrustedCodePattern.test(code) ? 'untrusted' : 'other'
+}
+
 /** Tracks how far a request gets, so that a failure can report whether the node may have received it. */
 function trackRequest(request: ClientRequest, readyEvent: ConnectionPool['readyEvent']): Exchange {
   let isAccepted = false
@@ -119,7 +129,7 @@ function trackRequest(request: ClientRequest, readyEvent: ConnectionPool['readyE
 
   const reply = new Promise<Reply | NoResponse>((resolve) => {
     request.on('error', (error) =>
-      resolve(new NoResponse(reasonOf(error), isConnected, isAccepted || isConnected)),
+      resolve(new NoResponse(reasonOf(error), isConnected, isAccepted || isConnected, classifyError(error))),
     )
     request.on('response', (response) =>
       resolve({

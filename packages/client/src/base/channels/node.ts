@@ -217,7 +217,7 @@ export class Node {
 
     for (const attempt of channel.removeUnsent()) {
       if (reply instanceof NoResponse) {
-        attempt.settle(new NoResponse(reply.message, false, reply.isAccepted))
+        attempt.settle(new NoResponse(reply.message, false, reply.isAccepted, reply.kind))
       } else {
         this.#http.send(attempt)
       }

@@ -84,6 +84,16 @@ export interface Reply {
   readText(onPart: () => void): Promise<string>
 }
 
+/** Why a node did not serve a request. Browsers do not reveal `unreachable` and `untrusted`. */
+export type FailureKind =
+  /** No connection could be made. */
+  | 'unreachable'
+  /** The node's certificate is not from a trusted CA. */
+  | 'untrusted'
+  /** The node did not respond in time. */
+  | 'timeout'
+  | 'other'
+
 /** The outcome of an attempt that ended without a response. */
 export class NoResponse {
   readonly message: string
@@ -97,7 +107,16 @@ export class NoResponse {
    */
   readonly isAccepted: boolean
 
-  constructor(message: string, mayHaveApplied: boolean, isAccepted: boolean = mayHaveApplied) {
+  /** The transport's view. If the attempt itself gave up on the node, see `Attempt.hasTimedOut`. */
+  readonly kind: FailureKind
+
+  constructor(
+    message: string,
+    mayHaveApplied: boolean,
+    isAccepted: boolean = mayHaveApplied,
+    kind: FailureKind = 'other',
+  ) {
+    this.kind = kind
     this.isAccepted = isAccepted
     this.message = message
     this.mayHaveApplied = mayHaveApplied

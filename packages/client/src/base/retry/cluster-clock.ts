@@ -63,7 +63,8 @@ export class ClusterClock {
       if (!(error instanceof ServiceError)) throw error
 
       // Whatever happened to this query, the command that is waiting for it has not been sent.
-      throw new ServiceError(error.code, error.message, { outcome: 'unapplied', cause: error.cause })
+      const { code, message, cause, details } = error
+      throw new ServiceError(code, message, { outcome: 'unapplied', cause, details })
     }
   }
 }

@@ -15,6 +15,7 @@ import {
   inDoubt,
   isFromNode,
   ServiceError,
+  type ServiceErrorOptions,
 } from '../errors.ts'
 import type { Nodes } from '../nodes.ts'
 import type { NodeResponse, Outcome, Request } from '../request.ts'
@@ -141,7 +142,9 @@ export class RetryLoop {
     // The abort reason may be another command's rejection, such as the one that ended a session, so its
     // outcome says nothing about this call (C4.6).
     if (signal?.aborted) throw this.#state.outcome === 'unknown' ? inDoubt(signal.reason) : signal.reason
-    if (closed.aborted) throw this.#createError(closed.reason.code, closed.reason.message)
+    if (closed.aborted) {
+      throw new ServiceError(closed.reason.code, closed.reason.message, this.#errorOptions())
+    }
   }
 
   /** Sends an attempt, and waits until it ends or an earlier attempt succeeds late. */
@@ -264,7 +267,7 @@ export class RetryLoop {
     if (leavesNode) this.#leaveNode(ended)
 
     if (response === null) {
-      throw this.#createError('unavailable', `No node could respond. ${this.#nodes.problems}`)
+      throw this.#nodes.unavailableError('No node could respond', this.#errorOptions())
     }
     if (!isFromNode(response)) throw errorOf({ ...response, outcome: this.#state.outcome })
     return this.#finish(ended)
@@ -278,9 +281,12 @@ export class RetryLoop {
     if (!(reply instanceof NoResponse)) attempt.inFlight?.channel.retire()
   }
 
-  #leaveNode({ node, reply }: EndedAttempt): void {
-    const problem = reply instanceof NoResponse ? reply.message : describeResponse(reply)
-    this.#nodes.leave(node, problem)
+  #leaveNode({ node, attempt, reply }: EndedAttempt): void {
+    if (reply instanceof NoResponse) {
+      this.#nodes.leave(node, reply.message, attempt.hasTimedOut ? 'timeout' : reply.kind)
+    } else {
+      this.#nodes.leave(node, describeResponse(reply))
+    }
   }
 
   #replaceRequest(request: Request): void {
@@ -291,10 +297,9 @@ export class RetryLoop {
     this.#lateResults = null
   }
 
-  #createError(code: string, message: string): ServiceError {
+  #errorOptions(): ServiceErrorOptions {
     const { outcome, cause } = this.#state
-    if (cause === null) return new ServiceError(code, message, { outcome })
-    return new ServiceError(code, message, { outcome, cause: errorOf(cause) })
+    return cause === null ? { outcome } : { outcome, cause: errorOf(cause) }
   }
 }
 

@@ -3,7 +3,7 @@
 
 import { pause } from '@quorate/util'
 import { checkSignalOption, type SignalOptions, throwIfAborted } from '../abort.ts'
-import { inDoubt, ServiceError } from '../errors.ts'
+import { inDoubt } from '../errors.ts'
 import type { Nodes } from '../nodes.ts'
 import type { Request } from '../request.ts'
 import type { Codec } from '../values.ts'
@@ -84,7 +84,7 @@ export class LiveValues {
     throwIfAborted(signal)
     if (nodes.closed.aborted) throw inDoubt(nodes.closed.reason)
     if (results === undefined) {
-      throw new ServiceError('unavailable', `No node has updated the live values. ${nodes.problems}`)
+      throw nodes.unavailableError('No node has updated the live values')
     }
   }
 }

@@ -16,8 +16,11 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
 
     // A client that hangs up during a long response is not a server error, and will not read this response.
     const hasDisconnected = code === 'ERR_STREAM_PREMATURE_CLOSE' && request.raw.socket.destroyed
+
+    // Fastify also sets a `statusCode` on the errors that our validators return.
+    const isFromFramework = statusCode < 500 && !(error instanceof RequestError)
     const failure =
-      statusCode < 500 || hasDisconnected
+      isFromFramework || hasDisconnected
         ? describeFrameworkError(error, request.routeOptions.bodyLimit)
         : failures.describe(error)
 
@@ -31,7 +34,7 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
   })
 }
 
-/** Describes a Fastify error, such as a body that is not JSON, is too large, or does not match the schema. */
+/** Describes a Fastify error, such as a body that is not JSON or is too large. */
 function describeFrameworkError(
   { statusCode = 400, message }: FastifyError,
   bodyBytesMax: number,
@@ -43,9 +46,7 @@ function describeFrameworkError(
     return new RequestError(415, 'bad-request', 'Send JSON, with the header content-type: application/json')
   }
 
-  // A validation message starts with `body/` or `querystring/`, followed by the invalid field's path. Drop
-  // that prefix if the path is empty.
-  return new RequestError(statusCode, 'bad-request', message.replaceAll(/(body|querystring)\/ /g, ''))
+  return new RequestError(statusCode, 'bad-request', message)
 }
 
 function describeParserError({ code }: ConnectionError): { status: number; message: string } {

@@ -93,7 +93,7 @@ function checkEncoding(url: string): void {
 const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   const validate = (input: unknown) => {
     const { data: value, error } = route.schema.safeParse(input)
-    return error === undefined ? { value } : { error: new Error(describeIssues(`${route.httpPart}`, error)) }
+    return error === undefined ? { value } : { error: invalidRequest(`${route.httpPart}`, error.issues) }
   }
   if (route.httpPart === 'body') return validate
 
@@ -101,20 +101,43 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
     const result = validate(input) as { readonly value?: object }
     for (const [name, value] of Object.entries(result.value ?? {})) {
       if (value === 0 && `${input[name]}`.trim() === '') {
-        return { error: new Error(`${route.httpPart}/${name} must be a number, but is empty`) }
+        const issue = { path: [name], message: 'must be a number, but is empty' }
+        return { error: invalidRequest(`${route.httpPart}`, [issue]) }
       }
     }
     return result
   }
 }
 
-/** Formats the first few validation issues for one part of a request, such as `body`. */
-export function describeIssues(part: string, { issues }: z.ZodError): string {
+type Issue = Pick<z.core.$ZodIssue, 'path' | 'message'>
+
+function invalidRequest(part: string, issues: readonly Issue[]): RequestError {
+  const { message, shortMessage } = describeIssues(part, issues)
+  return new RequestError(400, 'bad-request', message, { details: { shortMessage } })
+}
+
+/**
+ * Formats the first few validation issues for one part of a request, such as `body`. The message locates each
+ * field in the request, as in `body/retries`, whereas `shortMessage` only names it.
+ */
+export function describeIssues(
+  part: string,
+  issues: readonly Issue[],
+): { readonly message: string; readonly shortMessage: string } {
   const descriptions = issues.slice(0, issueLimits.count).map(({ path, message }) => {
     const field = path.join('/').slice(0, issueLimits.pathLength)
-    return `${part}/${field} ${message.slice(0, issueLimits.messageLength)}`
+    const problem = message.slice(0, issueLimits.messageLength)
+    if (field === '') return { full: problem, short: problem }
+
+    // The parameter `*` stands for the rest of the URL, such as a key.
+    const short = field === '*' ? problem : `${field} ${problem}`
+    return { full: `${part}/${field} ${problem}`, short }
   })
-  return descriptions.join(', ')
+
+  return {
+    message: descriptions.map(({ full }) => full).join(', '),
+    shortMessage: descriptions.map(({ short }) => short).join(', '),
+  }
 }
 
 /**

@@ -1,13 +1,14 @@
 // Simulates an operator who blindly follows the advice in the status, after each history of failures and
 // under each quorum policy. The group must recover, and keep its data unless the advice warned of a loss.
 
+import { formatExplanation } from '@quorate/client/internal'
 import type { QuorumPolicy } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, throws, unreachable } from 'uvu/assert'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
-import { describeFinding, explainOutage } from '../status/operator-messages.ts'
+import { explainOutage } from '../status/operator-messages.ts'
 import { recordReplica } from '../status/replica-events.ts'
 import type { Timeline } from '../status/timeline.ts'
 import { findToleranceProblems } from '../status/tolerance.ts'
@@ -65,7 +66,7 @@ async function continueAlone(hosts: Hosts, nodeid: number, advisedCommands: Set<
   await settle(hosts, nodeid)
   if (replica.status.primary) return false
 
-  const advice = describeFinding(explainOutage(replica.status))
+  const advice = formatExplanation(explainOutage(replica.status))
 
   if (advice.includes('`pcs quorum unblock`')) {
     advisedCommands.add('unblock')

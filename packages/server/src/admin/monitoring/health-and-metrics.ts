@@ -3,6 +3,7 @@
 // `/healthz` makes a round trip through the group, whereas `/readyz` only consults this node's own status.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { formatExplanation } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
@@ -10,7 +11,7 @@ import { allow } from '../../adapters/http/access.ts'
 import { builtIn, failures, type Routes } from '../../adapters/http/schemas.ts'
 import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { describeFinding, describeOutage, explainOutage } from '../status/operator-messages.ts'
+import { describeOutage, explainOutage } from '../status/operator-messages.ts'
 
 const healthSchema = {
   tags: builtIn,
@@ -83,7 +84,7 @@ function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
   const isBlocked = !status.primary && (status.obstacle !== null || status.members.length === 0)
   const details = isBlocked ? { blockedNode: nodeid } : {}
 
-  return new RequestError(503, outage.code, describeFinding(outage), { details })
+  return new RequestError(503, outage.code, formatExplanation(outage), { details })
 }
 
 /** @throws {RequestError} `not-ready` or `draining` if clients should use another node */

@@ -4,15 +4,11 @@
 // such a round failed. Some obstacles need a decision from the operator; see docs/operations/incidents.md.
 
 import type { Problem } from '@quorate/client'
-import { formatBytes } from '@quorate/client/internal'
-import {
-  describeObstacle as describeGenericObstacle,
-  type Obstacle,
-  type Replica,
-  type ReplicaStatus,
-} from '@quorate/core'
+import { type Explanation, formatBytes, formatExplanation } from '@quorate/client/internal'
+import type { Obstacle, Replica, ReplicaStatus } from '@quorate/core'
+import { explainObstacle as explainGenericObstacle, formatAsClause } from '@quorate/core/internal'
 import { cliName } from '../../service/cli-name.ts'
-import { describeWithQdevice, mentionQdevice } from './qdevice.ts'
+import { explainWithQdevice, mentionQdevice } from './qdevice.ts'
 
 /** Shorter outages are not logged, because they are normal when a group starts or gains a member. */
 const loggedOutageMsMin = 1_000
@@ -22,14 +18,9 @@ const inMajorityMessage = 'This node is part of a majority'
 /** A problem's cause and fix, without its location or severity. */
 export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
 
-/** Joins the cause and the hint into one message, without a final period. */
-export function describeFinding({ message, hint }: Finding): string {
-  return `${message}. ${hint}`
-}
-
 /** Returns the result of `explainOutage` as one message. */
 export function describeOutage(status: ReplicaStatus): string {
-  return describeFinding(explainOutage(status))
+  return formatExplanation(explainOutage(status))
 }
 
 /**
@@ -102,19 +93,21 @@ function explainUnfinishedRound({ members, voters }: ReplicaStatus): Finding {
 
 /** Turns an obstacle into a finding, whose message states `consequence` and then the cause. */
 export function explainObstacle(obstacle: Obstacle, consequence: string): Finding {
-  const [cause, ...adviceParts] = describeObstacle(obstacle).split(': ')
-  const hint = adviceParts.join(': ').replace(/^./, (initial) => initial.toUpperCase())
-
-  return { code: obstacle.reason, message: `${consequence}: ${cause}`, hint }
+  const { message, hint } = explainForCli(obstacle)
+  return { code: obstacle.reason, message: `${consequence}: ${message}`, hint: capitalize(hint) }
 }
 
-/**
- * Describes an obstacle in the form `cause: advice`. The advice may mention the `recover`, `reset` and
- * `fenced` commands, which every service supports.
- */
+/** Describes an obstacle in the form `cause: advice`. */
 export function describeObstacle(obstacle: Obstacle): string {
-  return describeWithQdevice(obstacle) ?? describeGenericObstacle(obstacle, cliName())
+  return formatAsClause(explainForCli(obstacle))
 }
+
+/** The hint may mention the `recover`, `reset` and `fenced` commands, which every service supports. */
+function explainForCli(obstacle: Obstacle): Explanation {
+  return explainWithQdevice(obstacle) ?? explainGenericObstacle(obstacle, cliName())
+}
+
+const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
 /** Formats node ids for use in a sentence: `node 1` or `nodes 2, 3`. */
 export function nameNodes(nodeids: readonly number[]): string {
@@ -144,9 +137,9 @@ export function logQuorum(
   let lastLine = ''
   let outageTimer: NodeJS.Timeout | undefined
 
-  const logNow = (line: string): void => {
+  const logNow = (line: string, canCommit = false): void => {
     clearTimeout(outageTimer)
-    if (line !== lastLine) write(line, line === inMajorityMessage)
+    if (line !== lastLine) write(line, canCommit)
     lastLine = line
   }
 
@@ -167,12 +160,12 @@ export function logQuorum(
       // Without members, this node is not in its group, and the `down` listener has already logged why.
       if (replica.status.members.length > 0) logOutageIfItLasts()
     }),
-    replica.on('quorum', () => logNow(inMajorityMessage)),
+    replica.on('quorum', () => logNow(inMajorityMessage, true)),
   ]
 
   const { primary, obstacle } = replica.status
   if (primary) {
-    logNow(inMajorityMessage)
+    logNow(inMajorityMessage, true)
   } else if (obstacle !== null) {
     logOutageIfItLasts()
   }

@@ -6,10 +6,10 @@
 
 import type { Identity, Problem, Status } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
+import { formatExplanation } from '@quorate/client/internal'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
 import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
-import { describeFinding } from './operator-messages.ts'
 import { type Timeline, truncateMessage } from './timeline.ts'
 
 /** Maximum number of problems listed per source. */
@@ -98,7 +98,7 @@ export class Problems {
 
       const ongoing = countOccurrence(problem, previous.get(key))
       this.#ongoing.set(key, ongoing)
-      if (ongoing.checks === checksBeforeEvent) this.#record('warn', describeFinding(problem), problem)
+      if (ongoing.checks === checksBeforeEvent) this.#record('warn', formatExplanation(problem), problem)
     }
 
     for (const [key, { problem, checks }] of previous) {

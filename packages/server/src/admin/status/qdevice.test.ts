@@ -1,12 +1,13 @@
 // While Corosync waits for its qdevice, it delivers nothing and responds to nobody. Each problem that this
 // causes must name the qdevice, whatever the group's policy.
 
+import { formatExplanation } from '@quorate/client/internal'
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { is, match, not } from 'uvu/assert'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { describeFinding, explainOutage, type Finding } from './operator-messages.ts'
+import { explainOutage, type Finding } from './operator-messages.ts'
 import { RingHealth } from './ring-health.ts'
 import { findGroupProblems } from './standing.ts'
 import { watchVotequorum } from './votequorum.ts'
@@ -47,7 +48,7 @@ for (const [name, diagnose] of Object.entries(symptoms)) {
     setQdeviceModel('net')
     const withQdevice = diagnose() as Finding
 
-    not.match(describeFinding(without), /qdevice/)
+    not.match(formatExplanation(without), /qdevice/)
     match(withQdevice.message, /waiting for its qdevice/)
     match(withQdevice.hint, /corosync-qdevice-tool/)
     is(withQdevice.code, without.code)

@@ -2,7 +2,7 @@
 // can delay any new ring. If it arbitrates between two hosts, the usual ways to regain a quorum also do not
 // work, and test/deploy/hosts/qdevice.all.test.ts verifies our advice for that case by following it.
 
-import type { Problem } from '@quorate/client'
+import type { Explanation } from '@quorate/client/internal'
 import type { Obstacle } from '@quorate/core'
 
 const cancelWaitCommand = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
@@ -35,7 +35,7 @@ export function setQdeviceDetector(newDetector: QdeviceDetector): void {
  * Adds the qdevice, if there is one, as a possible cause of a stall. After each new ring, Corosync waits for
  * the qdevice's vote. It delivers nothing and responds to nobody meanwhile, so we cannot ask it why.
  */
-export function mentionQdevice<Stall extends Pick<Problem, 'message' | 'hint'>>(stall: Stall): Stall {
+export function mentionQdevice<Stall extends Explanation>(stall: Stall): Stall {
   if (!detector.hasQdevice()) return stall
 
   return {
@@ -45,21 +45,26 @@ export function mentionQdevice<Stall extends Pick<Problem, 'message' | 'hint'>>(
   }
 }
 
-/** Describes an obstacle in the form `cause: advice`, or returns `null` if the usual advice applies. */
-export function describeWithQdevice(obstacle: Obstacle): string | null {
+/** Explains an obstacle, or returns `null` if the usual advice applies. */
+export function explainWithQdevice(obstacle: Obstacle): Explanation | null {
   if (obstacle.reason !== 'no-quorum' || !detector.hasQdevice() || !detector.isPair()) return null
 
   const [missingNode] = obstacle.missing
   if (missingNode === undefined) {
-    return `Corosync has no quorum, although all voters are present: restore the qdevice, or stop waiting for it with \`${cancelWaitCommand}\``
+    return {
+      message: 'Corosync has no quorum, although all voters are present',
+      hint: `restore the qdevice, or stop waiting for it with \`${cancelWaitCommand}\``,
+    }
   }
 
   // Continuing alone is only an option for a node that is known to have all the data.
   if (obstacle.evidence?.data !== 'complete') return null
 
-  return (
-    `this node has all data, but Corosync has no quorum without node ${missingNode}: start it, or restore the network. ` +
-    `Continue alone only while its host is certainly off, and never if the group was recovered there. If the qdevice works, run \`${cancelWaitCommand}\`. ` +
-    `If the qdevice is down, run \`${disableQdeviceCommand}\`. As soon as node ${missingNode} is back, undo this with \`${enableQdeviceCommand}\``
-  )
+  return {
+    message: `this node has all data, but Corosync has no quorum without node ${missingNode}`,
+    hint:
+      'start it, or restore the network. ' +
+      `Continue alone only while its host is certainly off, and never if the group was recovered there. If the qdevice works, run \`${cancelWaitCommand}\`. ` +
+      `If the qdevice is down, run \`${disableQdeviceCommand}\`. As soon as node ${missingNode} is back, undo this with \`${enableQdeviceCommand}\``,
+  }
 }

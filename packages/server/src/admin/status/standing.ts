@@ -9,9 +9,10 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
+import { formatExplanation } from '@quorate/client/internal'
 import { cliName } from '../../service/cli-name.ts'
 import { mtuHint } from './links.ts'
-import { describeFinding, type Finding, nameNodes } from './operator-messages.ts'
+import { type Finding, nameNodes } from './operator-messages.ts'
 import { mentionQdevice } from './qdevice.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
@@ -105,7 +106,7 @@ export function worstFirst(a: Problem, b: Problem): number {
 /** Returns the group's standing, which names the first critical problem, or else counts the minor ones. */
 export function summarize(problems: readonly Problem[], nodes: readonly NodeReport[]): Standing {
   const worst = problems.find(({ isCritical }) => isCritical)
-  if (worst !== undefined) return { ok: false, code: worst.code, message: describeFinding(worst) }
+  if (worst !== undefined) return { ok: false, code: worst.code, message: formatExplanation(worst) }
 
   // A silent voter would have been a critical problem, so any silent nodes at this point have no vote.
   const reporting = nodes.filter(({ state }) => state !== 'silent')

@@ -5,7 +5,8 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
-import type { ClientOptions, TlsOptions } from '@quorate/client'
+import type { ClientOptions, ServiceError, TlsOptions } from '@quorate/client'
+import { listNodeProblems } from '@quorate/client/internal'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface ParsedOptions {
@@ -59,10 +60,15 @@ function isWritable(path: string): boolean {
   }
 }
 
-/** Replaces the HTTP advice in the message of a 401 response with advice for CLI users. */
-export function explainUnauthorized(message: string): string {
-  const [firstSentence] = message.split('. ')
-  return `${firstSentence}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
+/** Returns an error's message without the parts that matter only to somebody who speaks HTTP. */
+export function shortMessageOf({ message, details }: ServiceError): string {
+  const { shortMessage } = details
+  return typeof shortMessage === 'string' ? shortMessage : message
+}
+
+/** Adds advice for CLI users to the message of a 401 response. */
+export function explainUnauthorized(error: ServiceError): string {
+  return `${shortMessageOf(error)}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
 }
 
 /**
@@ -70,10 +76,8 @@ export function explainUnauthorized(message: string): string {
  *
  * @param advice sentences to append if no node could be reached
  */
-export function explainUnavailable(
-  { message, outcome, cause }: Error & { readonly outcome?: string | undefined },
-  ...advice: readonly string[]
-): string {
+export function explainUnavailable(error: ServiceError, ...advice: readonly string[]): string {
+  const { message, outcome, cause } = error
   if (outcome === 'unknown') {
     return `${message}. If this command changes something, the change may have been applied`
   }
@@ -81,7 +85,7 @@ export function explainUnavailable(
   // If there is a cause, a node responded and has already explained the problem.
   if (cause !== undefined) return message
 
-  if (/self.signed certificate|unable to (verify|get)/.test(message)) {
+  if (listNodeProblems(error).some(({ kind }) => kind === 'untrusted')) {
     return `${message}. Give the certificate of the CA with --ca. The command "tls ca" prints it on a host of the group`
   }
   return [message, 'Name the nodes with --url or $QUORATE_URL', ...advice].join('. ')

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
 import type { Nodes } from '@quorate/client/base'
-import { longWaitMs } from '@quorate/client/internal'
+import { formatExplanation, listNodeProblems, longWaitMs } from '@quorate/client/internal'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
 import { exitCodes } from '../command-line/exit-codes.ts'
@@ -17,6 +17,7 @@ import {
   explainUnavailable,
   findOwnNode,
   readNodeOptions,
+  shortMessageOf,
 } from '../command-line/nodes.ts'
 import { findServiceProblem, unresponsive } from '../host/unit-state.ts'
 import { Failover } from './failover.ts'
@@ -236,9 +237,9 @@ function chooseExitCode({ code }: ServiceError): number {
 export function explain(error: ServiceError, service: ServiceInfo): string {
   switch (error.code) {
     case 'unauthorized':
-      return explainUnauthorized(error.message)
+      return explainUnauthorized(error)
     case 'bad-request':
-      return stripRequestLocation(error.message)
+      return shortMessageOf(error)
     case 'unavailable':
       return explainOutage(error, service)
     default:
@@ -246,28 +247,20 @@ export function explain(error: ServiceError, service: ServiceInfo): string {
   }
 }
 
-/**
- * A validation message may start with the invalid value's location in the HTTP request. This shortens
- * `body/retries` to `retries`, and drops the literal `params/*` that stands for a key in the URL.
- */
-function stripRequestLocation(message: string): string {
-  return message.replace(/^(params|querystring|body)\/(\* )?/, '')
-}
-
 function explainOutage(error: ServiceError, { name, group, port, startHint }: ServiceInfo): string {
   const ownNode = findOwnNode(group, port)
+  const ownFailure = listNodeProblems(error).find(({ url }) => url === ownNode)?.kind
 
   // If we could not even connect to the local node, systemd may know why.
-  if (error.outcome !== 'unknown' && error.message.includes(`${ownNode}: connect`)) {
+  if (error.outcome !== 'unknown' && ownFailure === 'unreachable') {
     const problem = findServiceProblem(name)
-    if (problem !== null) return `${problem.message}. ${problem.hint}`
+    if (problem !== null) return formatExplanation(problem)
   }
 
   // The operator's socket has accepted the connection, so there is a node, and starting one would not help.
-  if (ownNode.startsWith('unix:') && error.message.includes(`${ownNode}: no response`)) {
-    const { message, hint } = unresponsive(name)
+  if (ownNode.startsWith('unix:') && ownFailure === 'timeout') {
     const failure = error.outcome === 'unknown' ? explainUnavailable(error) : error.message
-    return `${failure}. ${message}. ${hint}`
+    return `${failure}. ${formatExplanation(unresponsive(name))}`
   }
 
   return explainUnavailable(error, startHint)

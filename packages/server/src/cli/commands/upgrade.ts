@@ -6,6 +6,7 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { formatExplanation } from '@quorate/client/internal'
 import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain } from '../command-line/index.ts'
 import { GroupClient } from './group-client.ts'
@@ -84,7 +85,7 @@ function throwIfSwitchFailed({ upgrade, problems }: Status, completedStep: strin
 
   const problem = problems.find(({ code }) => code === 'migration-failed' || code === 'upgrade-blocked')
   if (problem) {
-    throw new CliError(exitCodes.failure, plain(`${completedStep}. ${problem.message}. ${problem.hint}.`))
+    throw new CliError(exitCodes.failure, plain(`${completedStep}. ${formatExplanation(problem)}.`))
   }
 }
 

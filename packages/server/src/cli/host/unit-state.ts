@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import type { Explanation } from '@quorate/client/internal'
 import { plain } from '../command-line/index.ts'
 import { corosyncPaths } from './corosync-conf.ts'
 
@@ -12,11 +13,6 @@ const recentErrorWindowMs = 120_000
 
 const unitProperties =
   'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Environment,ExecStart,BindPaths,RootDirectory,RootImage'
-
-interface ServiceProblem {
-  readonly message: string
-  readonly hint: string
-}
 
 /** Runs a tool and returns its stdout, whatever its exit code. Returns '' if the tool is missing. */
 function runTool(tool: string, ...args: string[]): string {
@@ -63,7 +59,7 @@ export function readLastError(name: string, sinceMs: number): string {
 }
 
 /** Describes a service that does not respond although systemd sees nothing wrong with it. */
-export function unresponsive(name: string): ServiceProblem {
+export function unresponsive(name: string): Explanation {
   return {
     message: 'The service runs, but does not respond',
     hint: `See "journalctl --unit=${name}"`,
@@ -71,7 +67,7 @@ export function unresponsive(name: string): ServiceProblem {
 }
 
 /** Diagnoses a service that is not responding. Returns `null` if its unit is active or does not exist. */
-export function findServiceProblem(name: string): ServiceProblem | null {
+export function findServiceProblem(name: string): Explanation | null {
   const { ActiveState: state, SubState: subState, NRestarts: restarts } = readUnit(name) ?? {}
   if (state === undefined || state === 'active') return null
 
@@ -96,7 +92,7 @@ export function findServiceProblem(name: string): ServiceProblem | null {
 }
 
 /** Returns why no service can run on this host, or `null` if Corosync is ready for them. */
-export function findCorosyncProblem(): ServiceProblem | null {
+export function findCorosyncProblem(): Explanation | null {
   if (!existsSync(corosyncPaths.key)) {
     return {
       message: 'The service does not run, because this host is not part of a cluster',

@@ -189,11 +189,11 @@ export class Callers<S extends AnyService> {
 
   /** Records a failed call, and throws if the call should have succeeded. */
   #checkFailedCall(name: string, error: ServiceError): void {
-    const { code, outcome, message } = error
+    const { code, outcome, message, details } = error
     this.#state.addNote(`${name} fails with ${code} (${outcome}): ${message}`)
 
     // The node logs such a bug, which has already failed the run unless the test expects it.
-    const isLoggedBug = bugCodes.includes(code) || message.includes(' responded: internal, ')
+    const isLoggedBug = bugCodes.includes(code) || details['reportedCode'] === 'internal'
     if (this.#state.isHarsh || isLoggedBug) return
 
     throw new RunFailure(`A call has failed with ${code}, although a majority was reachable`, inspect(error))

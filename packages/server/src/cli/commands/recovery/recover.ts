@@ -1,6 +1,7 @@
 // The `recover` command, the last resort for a group that has lost its majority for good (R5.57).
 
 import { type RecoveryPlan, ServiceError } from '@quorate/client'
+import { formatExplanation } from '@quorate/client/internal'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { findServiceProblem } from '../../host/unit-state.ts'
@@ -91,7 +92,7 @@ async function askNode(unit: Unit, voters: RecoverOptions['voters'], shell: Shel
     if (!isSilent) throw toCliError(error, shell)
 
     const problem = findServiceProblem(unit.name)
-    const cause = problem === null ? error.message : `${problem.message}. ${problem.hint}`
+    const cause = problem === null ? error.message : formatExplanation(problem)
     throw new CliError(
       exitCodes.failure,
       plain(

@@ -5,6 +5,7 @@
 // and could not read root's files.
 
 import { isAbsolute } from 'node:path'
+import { formatExplanation } from '@quorate/client/internal'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { runAsUser } from '../../host/run-as-user.ts'
@@ -144,7 +145,7 @@ export async function startUnit(
   Exclude<StartOutcome, { state: 'failed' }> | { readonly state: 'stopped'; readonly reason: string }
 > {
   const problem = findCorosyncProblem()
-  if (problem !== null) return { state: 'stopped', reason: `${problem.message}. ${problem.hint}` }
+  if (problem !== null) return { state: 'stopped', reason: formatExplanation(problem) }
 
   using _notice = warnOnInterrupt(shell, `${change}. The node continues to start`)
   const start = await startService(shell, blockedAfterMs)
