@@ -267,8 +267,14 @@ test('a recovery: QuorateEntriesMayBeLost, and QuorateReplaced until the other n
   await nodes.crash(1)
   await recover(openDisk(1))
   await nodes.restart(1)
-  const replaced = await scrapeAll(nodes, 'replaced')
-  await expectAlerts([before, hold(replaced)], ['QuorateEntriesMayBeLost', 'QuorateReplaced'])
+
+  // Node 1 reports both retired nodes. It is now the only voter of three nodes, which causes QuorateProblem.
+  const retired = 'replaced voters-differ'
+  const replaced = await scrape(nodes, ['replaced replaced voters-differ', retired, retired])
+  await expectAlerts(
+    [before, hold(replaced)],
+    ['QuorateEntriesMayBeLost', 'QuorateProblem', 'QuorateReplaced'],
+  )
 
   for (const nodeid of [2, 3]) {
     await nodes.crash(nodeid)
