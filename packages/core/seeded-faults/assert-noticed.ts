@@ -2,8 +2,7 @@ import { Assertion, unreachable } from 'uvu/assert'
 
 /**
  * Runs a test scenario against code with a seeded fault (a deliberate bug), and expects one of its assertions
- * to fail. Any other error is rethrown, because it only shows that the fault or the scenario itself is
- * broken.
+ * to fail. Any other error is rethrown, because it only shows that the fault or the scenario is broken.
  */
 export async function assertNoticed(fault: string, scenario: () => unknown): Promise<void> {
   try {

@@ -144,8 +144,7 @@ function dequeueNewCommands(state: State): OpenCommand[] | null {
 
 /**
  * Whether the waiting commands justify an entry, because they are large, fill a batch, or are at least as
- * many as the open ones. Without this check, many independent callers would cause one entry per command
- * (R10.3).
+ * many as the open ones. Without this check, independent callers would cause one entry per command (R10.3).
  */
 function isWorthSending({ commands, limits }: State): boolean {
   const { waiting, open } = commands

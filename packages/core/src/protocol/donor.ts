@@ -101,8 +101,7 @@ function isForThisDonor(state: State, from: Process, { ballot, donor }: Fetch): 
 
 /**
  * Handles a joiner whose build is too new to run the machine version of the committed entries. A later VIEW
- * entry raises the version, but until that entry is committed, this donor has nothing that the joiner can
- * use.
+ * entry raises the version, but until that entry is committed, this donor has nothing the joiner can use.
  *
  * If a majority already has the VIEW entry, the group will soon commit it and the joiner only has to wait.
  * Otherwise the commit may need an ack from the joiner, which cannot ack until it has caught up, so this is

@@ -111,8 +111,7 @@ function buildFetch({ partial, machineVersions }: State, joiner: JoinerState, do
 
 /**
  * Sets the time at which to ask again if no chunk arrives. The wait grows with the collection timeout and
- * doubles with each stall, so that on a slow network several donors do not end up sending the same data
- * (R8.8).
+ * doubles with each stall, so that on a slow network several donors do not send the same data (R8.8).
  */
 export function restartStallTimer(state: State, joiner: JoinerState): void {
   const { nowMs, timeouts } = state

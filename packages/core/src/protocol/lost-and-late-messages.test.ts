@@ -247,8 +247,7 @@ testRule(
   (protocol) => {
     const ensemble = running(protocol)
 
-    // Each node receives only its own messages. Node 3 then crashes, so the others cannot know what it has
-    // acked.
+    // Each node receives only its own messages. Node 3 then crashes, so the others cannot know what it acked.
     ensemble.lose = (to, from) => to !== from
     ensemble.submit(1, 'acked')
     ensemble.deliver()

@@ -8,8 +8,7 @@ import type { State } from './state.ts'
 
 /**
  * A snapshot that is being served pins the entries after it. Once the log exceeds this multiple of
- * `retainedBytesMax`, the snapshot is dropped, so that a slow joiner cannot exhaust the donor's memory
- * (R8.8).
+ * `retainedBytesMax`, the snapshot is dropped, so a slow joiner cannot exhaust the donor's memory (R8.8).
  */
 const pinnedBytesFactor = 2
 

@@ -35,10 +35,7 @@ test('a donor that no longer has the entries sends a snapshot, and no more chunk
   ])
 })
 
-/**
- * No FETCH of node 3 arrives until the epoch's first two entries are committed, so the snapshot contains
- * them.
- */
+/** No FETCH of node 3 arrives until the epoch's first two entries commit, so the snapshot contains them. */
 function snapshotBeyondBase(protocol?: Protocol): Ensemble {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 }, protocol)
   ensemble.view([1, 2, 3])

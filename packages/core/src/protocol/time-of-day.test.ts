@@ -57,9 +57,7 @@ class Nodes {
     return this.ensemble.takeTranscript().filter((line) => line.endsWith('propose clock')).length
   }
 
-  /**
-   * For each new `wrong-clock` notice of node `id`: how many hours its clock was ahead of the group's time.
-   */
+  /** For each new `wrong-clock` notice of node `id`: how many hours its clock was ahead of the group. */
   warnings(id: number): number[] {
     const notices = this.ensemble.actor(id).notices.splice(0)
     return notices.flatMap((notice) =>

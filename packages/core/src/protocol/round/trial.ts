@@ -35,8 +35,7 @@ export function requestTrial(state: State): void {
 
   installed.trialStartMs = state.nowMs
   if (state.isUpgradeHeld) {
-    // The coordinator did not know about the hold yet. Skipping the trial keeps its next round from
-    // upgrading.
+    // The coordinator did not know of the hold yet. Skipping the trial keeps its next round from upgrading.
     finishTrial(state)
   } else {
     state.outputs.push({ type: 'try-migration', version: upgrade.version })
