@@ -102,7 +102,8 @@ export const runWatches = {
     input: strict({
       ...outputInput.shape,
       dueMs: z
-        .number()
+        .int()
+        .min(1)
         .optional()
         .describe(
           'Fails unless the run has this `dueMs`. A group that has lost data uses the ids of runs again',
