@@ -96,12 +96,15 @@ function* generateCalls({ method, template: path, schema }: Route): Iterable<Cal
   }
 }
 
-/** Drops the clock readings, and the tags that hash them. A message about a header has the option's name. */
+/** Fields that differ between any two groups, because they contain the group's random id or hash a time. */
+const groupSpecificFields = ['historyId', 'cursor', 'tag']
+
+/** Drops clock readings and group-specific strings. A message about a header has the option's name. */
 const normalize = ([status, body]: [number, string]): unknown => [
   status,
   JSON.parse(
     body.replaceAll(/\b\d{13}(\.\d+)?/g, '0').replace('options/key', 'idempotency-key'),
-    (key, part) => (key === 'tag' ? '' : part),
+    (key, part) => (groupSpecificFields.includes(key) && typeof part === 'string' ? '' : part),
   ),
 ]
 
