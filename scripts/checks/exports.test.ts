@@ -17,7 +17,9 @@ const listExports = (folder: string): string[] =>
   )
 
 test('every publicly exported value appears as code in a guide or README', async () => {
-  const guides = pathsBelow('.', '.md').filter((path) => !/reference\/|CHANGELOG|CONTRIBUTING/.test(path))
+  const guides = pathsBelow('.', '.md').filter(
+    (path) => !/reference\/|CHANGELOG|CONTRIBUTING|ARCHITECTURE/.test(path),
+  )
   const code = guides.flatMap((path) => read(path).match(/^```.*?^```|`[^`\n]+`/gms) ?? [])
   const words = new Set(code.join().match(/\w+/g))
 
