@@ -34,7 +34,7 @@ export function decideRound(state: State): void {
   if (!view?.round || view.round.install !== null) return
 
   const { round } = view
-  if (isWaitingForResponses(state, round, view)) return
+  if (isWaitingForResponses(state, view, round)) return
 
   const tally = tallyResponses(state, round, view)
   reportTallyConflicts(state, tally)
@@ -47,7 +47,7 @@ export function decideRound(state: State): void {
 }
 
 /** A round normally waits until all members have responded or the collection timeout expires (R5.11). */
-function isWaitingForResponses(state: State, round: RoundState, view: ViewState): boolean {
+function isWaitingForResponses(state: State, view: ViewState, round: RoundState): boolean {
   return !round.expired && view.members.some((member) => isAwaited(state, view, round, member))
 }
 
