@@ -27,6 +27,7 @@ const cli = createCli('npm run bench --', 'Measures Quorate. docs/guides/perform
     ).conflicts(['check', 'report']),
   )
   .option('--minutes <m>', 'how long to measure; only for the benchmark "memory"', positiveNumber)
+  .option('--against <commit>', 'the commit to compare with; only for the benchmark "cost"')
   .option('--check', 'exits with 1 if a result misses its goal or its regression limit')
   .addOption(
     new Option(
@@ -48,6 +49,7 @@ interface Options {
   readonly smoke?: boolean
   readonly only?: readonly string[]
   readonly minutes?: number
+  readonly against?: string
   readonly check?: boolean
   readonly report?: boolean
   readonly json?: boolean
@@ -60,9 +62,13 @@ async function printBenchmarks(): Promise<void> {
   }
 }
 
-function checkOptions(name: string, bench: Bench, { minutes, only }: Options): void {
+function checkOptions(name: string, bench: Bench, { minutes, against, only }: Options): void {
   if (minutes !== undefined && !bench.takesMinutes) {
     throw new UsageError(`The benchmark "${name}" measures as long as it needs: omit --minutes.`)
+  }
+
+  if (against !== undefined && !bench.takesCommit) {
+    throw new UsageError(`The benchmark "${name}" cannot compare commits: omit --against.`)
   }
 
   const unknown = only?.find((prefix) => !bench.parts?.some((part) => part.startsWith(prefix)))
@@ -77,7 +83,7 @@ function chooseEffort({ smoke, quick }: Options): BenchContext['effort'] {
 }
 
 async function measure(name: string, options: Options): Promise<void> {
-  const { only, minutes, check, report, json } = options
+  const { only, minutes, against, check, report, json } = options
   const bench = await loadBench(name)
   checkOptions(name, bench, options)
 
@@ -91,6 +97,7 @@ async function measure(name: string, options: Options): Promise<void> {
   const result = await bench.run({
     effort: chooseEffort(options),
     minutes,
+    against,
     selects: (part) => only === undefined || only.some((prefix) => part.startsWith(prefix)),
     progress: (line) => console.error(line),
   })

@@ -79,7 +79,11 @@ export class LineProgram {
   }
 
   /** Starts a process without waiting for it. */
-  constructor(node: ClusterNode, commandLine: CommandLine, priority: Priority = highestPriority) {
+  constructor(
+    node: Pick<ClusterNode, 'spawn'>,
+    commandLine: CommandLine,
+    priority: Priority = highestPriority,
+  ) {
     const [executable, ...args] = withPriority(priority, commandLine)
     this.#child = node.spawn(executable, args)
 

@@ -43,6 +43,9 @@ export interface BenchContext {
   /** How long the user wants to measure, or `undefined` for the benchmark's default. */
   readonly minutes: number | undefined
 
+  /** The commit with which the user wants to compare, if any. */
+  readonly against: string | undefined
+
   /** Returns false if `--only` leaves out this item of `Bench.parts`. */
   selects(part: string): boolean
 
@@ -70,6 +73,9 @@ export interface Bench {
 
   /** Whether `--minutes` determines how long it measures. */
   readonly takesMinutes?: boolean
+
+  /** Whether `--against` can name a commit to compare with. */
+  readonly takesCommit?: boolean
 
   /** Names from which `--only` can choose. */
   readonly parts?: readonly string[]
