@@ -2,9 +2,11 @@
 // the bytes that `encode` would return.
 //
 // A recursive encoder could not pause between chunks. Instead, each open container is a generator that writes
-// its own head (see format.ts) and property names, and yields its items for the encoder to write.
+// its own head (see format.ts) and property names, and yields its items for the encoder to write. That is slow,
+// so the rows of a table are written whole, which takes no longer than it took to store them.
 
 import { TableTree } from '../tables/table-tree.ts'
+import { writeValue } from './encode.ts'
 import { snapshotDepthMax, tag } from './format.ts'
 import { PackedValue } from './packed-value.ts'
 import { Writer } from './writer.ts'
@@ -18,6 +20,9 @@ interface Chunk {
 }
 
 type OpenContainer = Iterator<unknown, void>
+
+/** A container yields this in place of an item that it has written itself, so that the encoder can pause. */
+const written = Symbol('written')
 
 export class ChunkEncoder {
   readonly #writer: Writer
@@ -47,7 +52,7 @@ export class ChunkEncoder {
    * calls throw the same error.
    *
    * The time taken depends on `bytes` rather than on the size of the value, except at a long string or
-   * Uint8Array, or at an object with very many keys.
+   * Uint8Array, at an object with very many keys, or at a large row of a table.
    */
   next(bytes: number): Chunk {
     if (!Number.isSafeInteger(bytes) || bytes < 1) {
@@ -89,7 +94,7 @@ export class ChunkEncoder {
 
     if (done) this.#openContainers.pop()
     else if (typeof value === 'object' && value !== null) this.#writeObject(value)
-    else this.#writer.writePrimitive(value)
+    else if (value !== written) this.#writer.writePrimitive(value)
   }
 
   #writeObject(value: object): void {
@@ -97,7 +102,6 @@ export class ChunkEncoder {
     writer.checkDepth()
 
     if (value instanceof Uint8Array) writer.writeByteArray(value)
-    else if (value instanceof PackedValue) writer.writeRaw(value.bytes as Uint8Array)
     else if (value instanceof Date) writer.writeDate(value)
     else this.#openContainers.push(openContainer(value, writer))
   }
@@ -164,8 +168,12 @@ function* writeTable(tree: TableTree, writer: Writer): OpenContainer {
 
   for (const [key, value] of tree.packedPairs()) {
     writer.writeString(key)
+
     writer.path.push(key)
-    yield value
+    if (value instanceof PackedValue) writer.writeRaw(value.bytes as Uint8Array)
+    else writeValue(writer, value)
     writer.path.pop()
+
+    yield written
   }
 }

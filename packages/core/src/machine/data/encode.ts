@@ -8,7 +8,7 @@ import { depthMax, tag } from './format.ts'
 import { Writer } from './writer.ts'
 
 /** Encoding is synchronous, so all calls share one writer and reuse its buffer. */
-const writer = new Writer(depthMax)
+const sharedWriter = new Writer(depthMax)
 
 /** True while `encodeCanonical` runs. */
 let sortsKeys = false
@@ -25,16 +25,16 @@ export function encode(value: unknown): Uint8Array {
 
 /** Encodes several values back to back, leaving the result's first `prefixBytes` bytes for the caller. */
 export function encodeAll(values: readonly unknown[], prefixBytes = 0): Uint8Array {
-  writer.reset(prefixBytes)
+  sharedWriter.reset(prefixBytes)
 
   // An earlier call that threw may have left its path behind.
-  writer.path.length = 0
+  sharedWriter.path.length = 0
 
   try {
-    for (const value of values) writeValue(value)
-    return writer.toBytes()
+    for (const value of values) writeValue(sharedWriter, value)
+    return sharedWriter.toBytes()
   } finally {
-    writer.release()
+    sharedWriter.release()
   }
 }
 
@@ -48,55 +48,58 @@ export function encodeCanonical(values: readonly unknown[]): Uint8Array {
   }
 }
 
-function writeValue(value: unknown): void {
-  if (typeof value === 'object' && value !== null) writeObject(value)
+/** Appends a whole value to `writer`. Throws the same errors as `encode`. */
+export function writeValue(writer: Writer, value: unknown): void {
+  if (typeof value === 'object' && value !== null) writeObject(writer, value)
   else writer.writePrimitive(value)
 }
 
-function writeObject(value: object): void {
+function writeObject(writer: Writer, value: object): void {
   writer.checkDepth()
 
-  if (Array.isArray(value)) writeArray(value)
-  else if (isMap(value)) writeMap(value)
-  else if (isSet(value)) writeSet(value)
+  // Most objects are plain, and the checks for the other types are slow.
+  if (Array.isArray(value)) writeArray(writer, value)
+  else if (Object.getPrototypeOf(value) === Object.prototype) writePlainObject(writer, value)
+  else if (isMap(value)) writeMap(writer, value)
+  else if (isSet(value)) writeSet(writer, value)
   else if (isBytes(value)) writer.writeByteArray(value)
   else if (isDate(value)) writer.writeDate(value)
-  else writePlainObject(value as Record<string, unknown>)
+  else writePlainObject(writer, value)
 }
 
-function writeArray(array: readonly unknown[]): void {
+function writeArray(writer: Writer, array: readonly unknown[]): void {
   writer.writeHead(tag.array, array.length)
   for (let index = 0; index < array.length; index++) {
-    writeChild(index, writer.requireItem(array, index))
+    writeChild(writer, index, writer.requireItem(array, index))
   }
 }
 
-function writeMap(map: ReadonlyMap<unknown, unknown>): void {
+function writeMap(writer: Writer, map: ReadonlyMap<unknown, unknown>): void {
   writer.writeHead(tag.map, map.size)
   for (const [key, value] of map) {
-    writeChild(key, key)
-    writeChild(key, value)
+    writeChild(writer, key, key)
+    writeChild(writer, key, value)
   }
 }
 
-function writeSet(set: ReadonlySet<unknown>): void {
+function writeSet(writer: Writer, set: ReadonlySet<unknown>): void {
   writer.writeHead(tag.set, set.size)
-  for (const item of set) writeChild(item, item)
+  for (const item of set) writeChild(writer, item, item)
 }
 
-function writePlainObject(object: Record<string, unknown>): void {
+function writePlainObject(writer: Writer, object: object): void {
   const keys = writer.writeObjectHead(object)
   const orderedKeys = sortsKeys ? keys.toSorted() : keys
 
   for (const key of orderedKeys) {
     writer.writeString(key)
-    writeChild(key, object[key])
+    writeChild(writer, key, (object as Record<string, unknown>)[key])
   }
 }
 
 /** Writes a value inside a container. `pathKey` is not written. It only locates the value in errors. */
-function writeChild(pathKey: unknown, value: unknown): void {
+function writeChild(writer: Writer, pathKey: unknown, value: unknown): void {
   writer.path.push(pathKey)
-  writeValue(value)
+  writeValue(writer, value)
   writer.path.pop()
 }
