@@ -6,6 +6,7 @@ import { charge, estimateLeaseBytes, estimatePointerBytes } from './quotas.ts'
 import { keyBytesMax } from './settings.ts'
 import {
   aboveAllKeys,
+  isValue,
   type Key,
   type KeyWrite,
   type Lease,
@@ -18,6 +19,7 @@ import {
   reject,
   type State,
   type StoreState,
+  type Value,
 } from './state.ts'
 
 /** Bytes that each change adds to the size of a response, on top of its key and value. */
@@ -56,11 +58,14 @@ export class Revision {
   }
 
   /** Sets a key and returns whether it was created. The caller must have checked that the lease exists. */
-  put(key: Key, value: Uint8Array, lease: bigint | null): boolean {
+  put(key: Key, value: Value, lease: bigint | null): boolean {
     // The types are checked as well, because a command can bypass the validation of the APIs.
     const isValidKey = typeof key === 'string' && key !== '' && key.length <= keyBytesMax
-    if (!isValidKey || !(value instanceof Uint8Array)) {
-      reject('bad-request', `A key must have 1 to ${keyBytesMax} bytes, and its value must be bytes`)
+    if (!isValidKey || !isValue(value)) {
+      reject(
+        'bad-request',
+        `A key must have 1 to ${keyBytesMax} bytes, and its value must be bytes or a short ASCII string`,
+      )
     }
 
     const { keys, deleted, changes } = this.#state

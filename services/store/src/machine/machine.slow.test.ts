@@ -367,10 +367,12 @@ test('a compaction of many changes is spread over several log entries', () => {
 test('an invalid value, key or TTL is rejected, even if a command bypasses the interfaces', () => {
   const stage = new Stage()
 
-  is(
-    tryCommand(() => stage.put('a', { value: 'text' as never })),
-    'bad-request',
-  )
+  for (const value of [7, null, 'é', '€', 'x'.repeat(513)]) {
+    is(
+      tryCommand(() => stage.put('a', { value: value as never })),
+      'bad-request',
+    )
+  }
   for (const key of ['', 'x'.repeat(1_001)]) {
     is(
       tryCommand(() => stage.put(key)),

@@ -7,7 +7,16 @@ import { findKey, Revision } from './changes.ts'
 import { addLease, requireLease, saveAndScheduleExpiry } from './leases.ts'
 import { checkRoom } from './quotas.ts'
 import { exists, type KeyValue, readVersion } from './reads.ts'
-import { type Caller, type Key, leaseTimer, quoteKey, reject, type State, type StoreState } from './state.ts'
+import {
+  type Caller,
+  type Key,
+  leaseTimer,
+  quoteKey,
+  reject,
+  type State,
+  type StoreState,
+  type Value,
+} from './state.ts'
 
 export interface DeleteInput {
   readonly key: Key
@@ -20,7 +29,7 @@ export interface RenewInput extends DeleteInput {
 }
 
 export interface PutInput extends DeleteInput {
-  readonly value: Uint8Array
+  readonly value: Value
 
   /**
    * Time until the key expires unless it is overwritten or renewed. With `null` the key never expires, and

@@ -90,9 +90,25 @@ export interface Caller {
 /** Maximum size of a value that is stored as a string. Longer values remain byte arrays, outside the heap. */
 export const shortValueBytesMax = 512
 
+/** A value in a command: a byte array, or a short ASCII string, which is faster to decode. */
+export type Value = Uint8Array | string
+
+const nonAsciiCharacter = /[\x80-\uffff]/
+
+export function isValue(value: unknown): value is Value {
+  if (typeof value !== 'string') return value instanceof Uint8Array
+  return value.length <= shortValueBytesMax && !nonAsciiCharacter.test(value)
+}
+
 /** Converts a short value to a Latin-1 string, which saves about 350 bytes compared with a byte array. */
-export const packValue = (value: Uint8Array): Uint8Array | string =>
-  value.length <= shortValueBytesMax ? encodeKey(value) : value
+export const packValue = (value: Value): Uint8Array | string =>
+  typeof value !== 'string' && value.length <= shortValueBytesMax ? encodeKey(value) : value
+
+/** Returns the cheapest form in which a command can carry these bytes. */
+export function toValue(bytes: Uint8Array): Value {
+  const packed = packValue(bytes)
+  return isValue(packed) ? packed : bytes
+}
 
 /** The inverse of `packValue`. */
 export const unpackValue = <Other>(value: string | Other): Uint8Array | Other =>

@@ -13,7 +13,7 @@ import { checkPart, type ImportInput } from '../machine/import.ts'
 import type { store } from '../machine/machine.ts'
 import { requestBytesLimit } from '../machine/settings.ts'
 import { requireKey } from '../machine/single-keys.ts'
-import { encodeKey, withPrefix } from '../machine/state.ts'
+import { encodeKey, toValue, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
 import { type DecodedContent, decodeContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
@@ -105,7 +105,8 @@ export const commands = {
       checkValueSize(node, value)
 
       const { condition } = input
-      return submit.put({ key, condition, caller: toCaller(identity), value, ttlMs: toTtl(input) })
+      const caller = toCaller(identity)
+      return submit.put({ key, condition, caller, value: toValue(value), ttlMs: toTtl(input) })
     },
   }),
 

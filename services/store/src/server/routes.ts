@@ -16,7 +16,7 @@ import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/settings.ts'
 import type { DeleteInput } from '../machine/single-keys.ts'
-import { encodeKey } from '../machine/state.ts'
+import { encodeKey, toValue } from '../machine/state.ts'
 import { toCaller } from './key-scope.ts'
 import { checkValueSize, type StoreHost } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
@@ -120,7 +120,7 @@ function addPutRoute(app: Routes, { node, run }: StoreHost): void {
       const key = params['*']
       checkValueSize(node, body)
 
-      const put = { ...parseTarget(request), value: body, ttlMs: toTtl(query) }
+      const put = { ...parseTarget(request), value: toValue(body), ttlMs: toTtl(query) }
       const { revision, created } = await run(reply, ({ submit }) => submit.put(put))
 
       reply.code(created ? 201 : 200).header('etag', tagOf(revision))
