@@ -25,14 +25,17 @@ export function encode(value: unknown): Uint8Array {
 
 /** Encodes several values back to back, leaving the result's first `prefixBytes` bytes for the caller. */
 export function encodeAll(values: readonly unknown[], prefixBytes = 0): Uint8Array {
-  sharedWriter.reset(prefixBytes)
-
-  // An earlier call that threw may have left its path behind.
-  sharedWriter.path.length = 0
-
   try {
-    for (const value of values) writeValue(sharedWriter, value)
-    return sharedWriter.toBytes()
+    return writeAll(values, prefixBytes).toBytes()
+  } finally {
+    sharedWriter.release()
+  }
+}
+
+/** Like `encodeAll`, but returns the bytes as a Latin-1 string, which is cheaper than a byte array. */
+export function encodeAsString(values: readonly unknown[]): string {
+  try {
+    return writeAll(values, 0).toLatin1()
   } finally {
     sharedWriter.release()
   }
@@ -46,6 +49,16 @@ export function encodeCanonical(values: readonly unknown[]): Uint8Array {
   } finally {
     sortsKeys = false
   }
+}
+
+function writeAll(values: readonly unknown[], prefixBytes: number): Writer {
+  sharedWriter.reset(prefixBytes)
+
+  // An earlier call that threw may have left its path behind. Clearing an empty one would free its storage.
+  if (sharedWriter.path.length > 0) sharedWriter.path.length = 0
+
+  for (const value of values) writeValue(sharedWriter, value)
+  return sharedWriter
 }
 
 /** Appends a whole value to `writer`. Throws the same errors as `encode`. */

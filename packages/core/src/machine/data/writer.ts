@@ -65,7 +65,12 @@ export class Writer {
     return new Uint8Array(bytes.buffer, bytes.byteOffset, this.#position)
   }
 
-  /** Lets go of an oversized buffer. Must be called after `toBytes`, and after an error. */
+  /** Like `toBytes`, but returns a string with one character per byte. */
+  toLatin1(): string {
+    return this.#buffer.toString('latin1', 0, this.#position)
+  }
+
+  /** Lets go of an oversized buffer. Must be called after reading the output, and after an error. */
   release(): void {
     if (this.#buffer.length > reusedBufferBytesMax) {
       this.#buffer = Buffer.allocUnsafeSlow(initialBufferBytes)

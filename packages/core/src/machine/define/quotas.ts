@@ -1,7 +1,7 @@
 // Helpers for machines that give each client a storage quota. The group limits the estimated size of its
 // whole state (R10.11), and these functions let a machine base its quotas on the same estimate and limit.
 
-import { encode } from '../data/encode.ts'
+import { encodeAsString } from '../data/encode.ts'
 import { estimateBytes } from '../data/size.ts'
 import { entryBytes } from '../state/hashed-map.ts'
 import type { Timer } from '../state/timers.ts'
@@ -32,7 +32,7 @@ const stateBytesMin = 2 * 1024 * 1024
 
 /** Estimates how many bytes a timer without a cron expression adds to the state. */
 export function estimateTimerBytes(key: string, input: unknown): number {
-  return timerOverheadBytes + estimateBytes(key) + encode(input).length
+  return timerOverheadBytes + estimateBytes(key) + encodeAsString([input]).length
 }
 
 /**

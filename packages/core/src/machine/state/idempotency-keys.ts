@@ -6,7 +6,7 @@
 // the last version needs to reach the tree.
 
 import { decodeNext } from '../data/decode.ts'
-import { encodeAll } from '../data/encode.ts'
+import { encodeAsString } from '../data/encode.ts'
 import { frozenCopy } from '../data/frozen-copy.ts'
 import { Reader } from '../data/reader.ts'
 import { isUserName } from '../run/caller.ts'
@@ -247,15 +247,11 @@ function estimateRecordBytes(id: string, record: KeyRecord): number {
   return response.startsWith(rejectedPrefix) ? bytes + messageBytes : bytes
 }
 
+/** The values follow each other, because wrapping them in an array could exceed the maximum nesting depth. */
 function encodeResponse(response: CommandResponse): string {
   if (response === failedResponse) return encodeAsString(['failed'])
   if (response instanceof RejectedResponse) return encodeAsString(['rejected', response.code, response.data])
   return encodeAsString(['result', response])
-}
-
-/** Encodes the values one after another. Wrapping them in an array could exceed the maximum nesting depth. */
-function encodeAsString(values: readonly unknown[]): string {
-  return Buffer.from(encodeAll(values)).toString('latin1')
 }
 
 function decodeResponse(encoded: string, message: string): CommandResponse {
