@@ -102,7 +102,7 @@ test('named values are charged to the client that set them', () => {
   }
 
   // `b` set the value last, so it pays for it, on top of its own session (half of `bytes`).
-  ok((stage.state.clients.get('b')?.bytes ?? 0) > 4_000 + bytes / 2)
+  ok((stage.state.bytesByClient.get('b') ?? 0) > 4_000 + bytes / 2)
 
   ask(stage, 'a', exclusive('x'))
   stage.submit.setValue({ ...value, session: 'a', id: 'a', value: null })

@@ -11,7 +11,7 @@ import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
 import { defaultSettings } from './settings.ts'
 import {
-  type Client,
+  addToCounter,
   type EntryWork,
   holderKey,
   type NamedValue,
@@ -61,21 +61,9 @@ export function estimateRequestBytes(request: Request): number {
   return bytes
 }
 
-const emptyAccount: Client = { sessions: 0, bytes: 0 }
-
-export const clientOf = ({ clients }: Pick<Draft, 'clients'>, name: string): Client =>
-  clients.get(name) ?? emptyAccount
-
-/** Adds bytes and sessions to a client's account. Negative numbers refund them. */
-export function charge(state: Draft, name: string, bytes: number, sessions = 0): void {
-  const before = clientOf(state, name)
-  const client = { sessions: before.sessions + sessions, bytes: before.bytes + bytes }
-
-  if (client.sessions + client.bytes > 0) {
-    state.clients.set(name, client)
-  } else {
-    state.clients.delete(name)
-  }
+/** Adds bytes to a client's account. A negative number refunds them. */
+export function charge(state: Draft, client: string, bytes: number): void {
+  addToCounter(state.bytesByClient, client, bytes)
   state.bytes += bytes
 }
 
@@ -100,7 +88,8 @@ export function checkBytes(
   if (addedBytes <= 0) return
 
   const bytesPerClientMax = effectiveClientBytesMax(state, stateBytesMax)
-  if (clientOf(state, name).bytes + addedBytes > bytesPerClientMax) {
+  const usedBytes = state.bytesByClient.get(name) ?? 0
+  if (usedBytes + addedBytes > bytesPerClientMax) {
     reject(
       'too-many-bytes',
       `'${name}' has used up its ${bytesPerClientMax} bytes (bytesPerClientMax): release some locks first`,

@@ -94,7 +94,7 @@ function isFirstInQueue({ queues }: Draft, lock: string, sequence: number): bool
 /** Gives a request its locks, each with a new fencing token. A reentered lock keeps its owner's token. */
 export function grant(state: Draft, ctx: LockContext, request: Request): readonly number[] {
   const tokens = request.wants.map((want) => findReentryToken(state, request, want) ?? issueToken(state, ctx))
-  addHolder(state, { ...request, sinceMs: ctx.now }, tokens)
+  addHolder(state, request, tokens, ctx.now)
 
   const { session, id } = request
   ctx.emit({ type: 'granted', session, id, tokens })

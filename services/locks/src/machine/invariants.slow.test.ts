@@ -103,10 +103,13 @@ test('no state is left once all sessions are closed', () => {
     for (const session of sessions) stage.submit.closeSession(session)
     stage.advance(60_000)
 
-    const { locks, requests, owners, queues, holders, ended, clients, waiting, bytes } = stage.state
+    const { locks, requests, owners, queues, holders, ended, waiting, bytes } = stage.state
+    const { bytesByClient, sessionsByClient } = stage.state
     equal(
-      [locks, requests, owners, queues, holders, ended, clients].map(({ size }) => size),
-      [0, 0, 0, 0, 0, 0, 0],
+      [locks, requests, owners, queues, holders, ended, bytesByClient, sessionsByClient].map(
+        ({ size }) => size,
+      ),
+      [0, 0, 0, 0, 0, 0, 0, 0],
     )
     equal([waiting, bytes], [0, 0])
   }

@@ -129,7 +129,7 @@ function checkBytes(state: CheckedState, check: Check): void {
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
   for (const [name, bytes] of charged) {
-    check(state.clients.get(name)?.bytes === bytes, `'${name}' is not charged ${bytes} bytes`)
+    check(state.bytesByClient.get(name) === bytes, `'${name}' is not charged ${bytes} bytes`)
   }
 }
 

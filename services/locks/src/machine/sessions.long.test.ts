@@ -184,8 +184,8 @@ test('a replica that joins while a session is being cleared reaches the same sta
 
   stage.advance(0)
 
-  const { clients, holders: held } = stage.state
-  equal([clients.has('a'), held.size], [false, contested.length])
+  const { bytesByClient, sessionsByClient, holders: held } = stage.state
+  equal([bytesByClient.has('a'), sessionsByClient.has('a'), held.size], [false, false, contested.length])
   for (const id of contested) {
     equal([holders(stage, `${id} 0`), waiters(stage, `${id} 0`)], [[`b/${id}`], [`c/${id}`]])
   }
@@ -283,7 +283,7 @@ test('the number of sessions is limited per client and in total', () => {
 
   stage.submit.closeSession('a')
   stage.submit.openSession({ ...open, id: 'd' })
-  is(stage.state.clients.get('tests')?.sessions, 2)
+  is(stage.state.sessionsByClient.get('tests'), 2)
 })
 
 test('a session outlives the node that it was opened on', () => {

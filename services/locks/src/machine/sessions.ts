@@ -6,19 +6,11 @@
 // the session itself.
 
 import { locksOf } from './acquire.ts'
-import {
-  allowNodeGrowth,
-  charge,
-  checkBytes,
-  clientOf,
-  countWork,
-  estimateSessionBytes,
-  hasBudget,
-} from './budgets.ts'
+import { allowNodeGrowth, charge, checkBytes, countWork, estimateSessionBytes, hasBudget } from './budgets.ts'
 import type { LockContext, SessionEnd } from './events.ts'
 import { dropWaiter, grantNext, isExpired, sessionTimer } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
-import { type Request, requestKey, type SessionRecord } from './state.ts'
+import { addToCounter, type Request, requestKey, type SessionRecord } from './state.ts'
 import { type Draft, delayLock, listSessionRequests, removeHolder } from './tables.ts'
 
 export interface OpenSessionInput {
@@ -78,7 +70,8 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   allowNodeGrowth(client, ctx)
 
   state.sessions.set(id, session)
-  charge(state, client, estimateSessionBytes(id, session), 1)
+  addToCounter(state.sessionsByClient, client, 1)
+  charge(state, client, estimateSessionBytes(id, session))
   ctx.schedule(sessionTimer(id), { ttlMs: session.ttlMs }, 'expire', id)
   return leaseOf(session)
 }
@@ -130,7 +123,7 @@ export function terminate(state: Draft, ctx: LockContext, id: string, reason: Se
 
   // The lock delay applies only if the client did not close the session itself.
   state.ended.set(id, reason === 'closed' ? { ...session, lockDelayMs: 0 } : session)
-  charge(state, session.client, 0, -1)
+  addToCounter(state.sessionsByClient, session.client, -1)
 
   ctx.cancel(sessionTimer(id))
   ctx.emit({ type: 'session-ended', session: id, reason })
@@ -248,7 +241,8 @@ function checkSessionLimits(state: Draft, id: string, session: SessionRecord, ct
   if (sessions.size >= sessionsMax) {
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   }
-  if (clientOf(state, client).sessions >= sessionsPerClientMax) {
+  const sessionCount = state.sessionsByClient.get(client) ?? 0
+  if (sessionCount >= sessionsPerClientMax) {
     reject('too-many-sessions', `'${client}' already has ${sessionsPerClientMax} sessions: close some first`)
   }
   checkBytes(state, client, estimateSessionBytes(id, session), ctx)

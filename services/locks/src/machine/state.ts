@@ -139,14 +139,6 @@ export interface NamedValue {
   readonly value: string
 }
 
-/** The account of a client: its sessions, and the memory of everything that the service stores for it. */
-export interface Client {
-  readonly sessions: number
-
-  /** Estimated memory in bytes. */
-  readonly bytes: number
-}
-
 export interface AuditRecord {
   readonly atMs: number
   readonly by: string
@@ -184,7 +176,11 @@ export interface LockState {
   /** Sessions that have ended, but whose requests have not all been removed yet. */
   readonly ended: Table<SessionRecord>
 
-  readonly clients: Table<Client>
+  /** Number of each client's open sessions. */
+  readonly sessionsByClient: Table<number>
+
+  /** Estimated memory of everything that the service stores for each client. */
+  readonly bytesByClient: Table<number>
 
   /** Estimated memory used by all clients together. */
   bytes: number
@@ -228,7 +224,8 @@ export const initialState = (): LockState => ({
   waiting: 0,
   sessions: new Table<SessionRecord>(),
   ended: new Table<SessionRecord>(),
-  clients: new Table<Client>(),
+  sessionsByClient: new Table<number>(),
+  bytesByClient: new Table<number>(),
   bytes: 0,
   locks: new Table<Lock>(),
   values: new Table<NamedValue>(),
@@ -240,6 +237,16 @@ export const initialState = (): LockState => ({
   audit: new Table<AuditRecord>(),
   audited: 0,
 })
+
+/** Adds to a counter. A counter at zero has no row. */
+export function addToCounter(counters: Table<number>, key: string, delta: number): void {
+  const count = (counters.get(key) ?? 0) + delta
+  if (count === 0) {
+    counters.delete(key)
+  } else {
+    counters.set(key, count)
+  }
+}
 
 /** Separates the parts of a key. Names cannot contain it. */
 export const separator = '\0'

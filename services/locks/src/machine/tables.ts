@@ -7,6 +7,7 @@ import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
 import type { settings } from './settings.ts'
 import {
+  addToCounter,
   holderKey,
   holdsPrefix,
   type Lock,
@@ -86,7 +87,7 @@ export function dequeue(state: Draft, request: Request): void {
 }
 
 /** Stores a request as a holder of its locks, whether it has waited or is new. */
-export function addHolder(state: Draft, request: Request, tokens: readonly number[]): void {
+export function addHolder(state: Draft, request: Request, tokens: readonly number[], nowMs: number): void {
   const key = keyOf(request)
   const wasWaiting = state.requests.has(key)
   if (wasWaiting) {
@@ -95,20 +96,11 @@ export function addHolder(state: Draft, request: Request, tokens: readonly numbe
     register(state, request)
   }
 
-  state.requests.set(key, { ...request, tokens })
+  state.requests.set(key, { ...request, tokens, sinceMs: nowMs })
   for (const [index, want] of request.wants.entries()) {
     state.holders.set(holderKey(want, request), key)
-    adjustTokenCount(state, tokenKey(want.lock, tokens[index] as number), 1)
+    addToCounter(state.tokens, tokenKey(want.lock, tokens[index] as number), 1)
     adjustHolderCount(state, want, 1)
-  }
-}
-
-function adjustTokenCount({ tokens }: Draft, key: string, delta: 1 | -1): void {
-  const holds = (tokens.get(key) ?? 0) + delta
-  if (holds === 0) {
-    tokens.delete(key)
-  } else {
-    tokens.set(key, holds)
   }
 }
 
@@ -116,7 +108,7 @@ function adjustTokenCount({ tokens }: Draft, key: string, delta: 1 | -1): void {
 export function removeHolder(state: Draft, request: Request): void {
   for (const [index, want] of request.wants.entries()) {
     state.holders.delete(holderKey(want, request))
-    adjustTokenCount(state, tokenKey(want.lock, request.tokens?.[index] as number), -1)
+    addToCounter(state.tokens, tokenKey(want.lock, request.tokens?.[index] as number), -1)
     adjustHolderCount(state, want, -1)
   }
   unregister(state, request)
@@ -174,13 +166,17 @@ const describeKind = (permits: number): string =>
   permits === 0 ? 'a lock' : `a semaphore of ${permits} permits`
 
 function adjustHolderCount(state: Locks, want: Want, delta: 1 | -1): void {
-  const lock = { ...lockOf(state, want.lock), permits: permitsOf(want) }
-  storeLock(state, want.lock, withHold(lock, want, delta))
+  storeLock(state, want.lock, withHold(lockOf(state, want.lock), want, delta))
 }
 
 /** Returns the record of a lock after a hold was added (`delta` is 1) or removed (`delta` is -1). */
 export function withHold(lock: Lock, want: Want, delta: 1 | -1): Lock {
-  return { ...lock, holders: lock.holders + delta, used: lock.used + delta * permitsUsedBy(want) }
+  return {
+    ...lock,
+    permits: permitsOf(want),
+    holders: lock.holders + delta,
+    used: lock.used + delta * permitsUsedBy(want),
+  }
 }
 
 function permitsUsedBy(want: Want): number {
