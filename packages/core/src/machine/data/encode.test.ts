@@ -167,6 +167,20 @@ test('findValueEnd returns unknownEnd for bytes that the decoder rejects', () =>
   assert.is(findValueEnd(deep, 0, deep.length, 251), unknownEnd)
 })
 
+test('a string is never mistaken for ASCII, wherever its other characters are', () => {
+  const lengths = [0, 1, 38, 39, 40, 41, 42, 126, 127, 128]
+  const others = ['é', '€', '😀', '\ud83d', '\ude00']
+
+  for (const asciiLength of lengths) {
+    for (const other of others.flatMap((one) => [1, 2, 3, 50].map((count) => one.repeat(count)))) {
+      const ascii = 'a'.repeat(asciiLength)
+      for (const text of [ascii + other, other + ascii, ascii + other + ascii]) {
+        assert.is(decode(encode(text)), text)
+      }
+    }
+  }
+})
+
 test('the short string cache does not affect decoded values', () => {
   // There are more strings of equal length than the cache has slots, so some must share a slot.
   const strings = Array.from({ length: 5000 }, (_, index) => `${index + 1000}`)

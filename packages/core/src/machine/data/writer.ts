@@ -19,6 +19,7 @@ const initialBufferBytes = 8192
 const reusedBufferBytesMax = 1 << 20
 
 const asciiCodeMax = 0x7f
+const utf8CharacterBytesMax = 4
 const unpairedSurrogate = /\p{Surrogate}/u
 
 const supportedTypesHint =
@@ -94,8 +95,13 @@ export class Writer {
   }
 
   writeString(value: string): void {
-    if (value.length <= shortStringLengthMax) this.#writeShortString(value)
-    else this.#writeAnyString(value)
+    // Most strings are ASCII, and thus have one byte per character. Start over if this one does not.
+    const start = this.#position
+    this.writeHead(tag.string, value.length)
+    if (this.#tryWriteAscii(value)) return
+
+    this.#position = start
+    this.#writeAnyString(value)
   }
 
   writeByteArray(value: Uint8Array): void {
@@ -203,22 +209,26 @@ export class Writer {
     }
   }
 
-  /** Assumes that the string is ASCII, and starts over on the general path if it turns out not to be. */
-  #writeShortString(value: string): void {
-    const start = this.#position
-    this.#reserve(headBytesMax + value.length)
-    this.#writeByte(tag.string)
-    this.#writeByte(value.length)
+  /** Appends the characters of an ASCII string. Returns false for any other, and may then leave garbage. */
+  #tryWriteAscii(value: string): boolean {
+    const { length } = value
+    this.#reserve(length + utf8CharacterBytesMax)
 
-    for (let index = 0; index < value.length; index++) {
-      const code = value.charCodeAt(index)
-      if (code > asciiCodeMax) {
-        this.#position = start
-        this.#writeAnyString(value)
-        return
-      }
-      this.#writeByte(code)
+    const buffer = this.#buffer
+    const offset = this.#position
+    this.#position = offset + length
+
+    // With room for one more character, only an ASCII string takes exactly `length` bytes.
+    if (length > shortStringLengthMax) {
+      return buffer.write(value, offset, length + utf8CharacterBytesMax) === length
     }
+
+    for (let index = 0; index < length; index++) {
+      const code = value.charCodeAt(index)
+      if (code > asciiCodeMax) return false
+      buffer[offset + index] = code
+    }
+    return true
   }
 
   #writeAnyString(value: string): void {
