@@ -1,11 +1,10 @@
-// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate.
+// Compares Quorate, as its Debian package runs it, with etcd and ZooKeeper.
 // docs/guides/performance.md explains the workloads.
 
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
 import { prepareBuilds, readBuildVersions } from './compare/builds.ts'
 import { measureFailures, measureRestarts } from './compare/failures.ts'
 import { measureNineNodes } from './compare/nine-nodes.ts'
-import { restateVersion } from './compare/restate.ts'
 import { Results } from './compare/rows.ts'
 import type { Effort, Run } from './compare/run.ts'
 import { measureLogic, measureStores, measureTuning } from './compare/steady.ts'
@@ -31,7 +30,7 @@ const efforts: Efforts<Effort> = {
 
 export const bench: Bench = {
   description:
-    'the packaged Quorate against etcd, ZooKeeper and Restate: logic, reads, puts, locks, watches, failures',
+    'the packaged Quorate against etcd and ZooKeeper: logic, reads, puts, locks, watches, failures',
   needsCluster: true,
   parts: [...parts, 'nine_nodes'],
 
@@ -82,6 +81,5 @@ function readVersions({ shipped, effort }: Run): BenchResult['versions'] {
     ...readBuildVersions(shipped),
     trials: String(effort.trials),
     zookeeper: packageVersion('libzookeeper-java'),
-    restate: restateVersion(),
   }
 }

@@ -63,7 +63,7 @@ export const bench: Bench = {
     const targets: Targets = {
       client: { installation: quorate, client: quorate.client },
       embedded: { installation: embedded, client: embedded.client },
-      etcd: { installation: peer, client: await startGoClient(builds, 'etcd', peer, clientPort) },
+      etcd: { installation: peer, client: await startGoClient(builds, peer, clientPort) },
     }
 
     progress('Warming up ...')

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the programs with which `npm run test:all` tries the store: etcd 3.5.16, Patroni, Kubernetes, Traefik and two
-# Python clients. It also installs Restate, for `npm run bench -- compare`. Run it as root on Debian 12 for amd64.
+# Python clients. Run it as root on Debian 12 for amd64.
 # Kubernetes and Traefik need micromamba. Debian 12's own etcd is 3.4, so etcd comes from Debian 13.
 set -eu
 peers=/opt/quorate-peers
@@ -29,10 +29,6 @@ dpkg --extract "$work"/etcd-client_*.deb $peers/etcd-3.4
 
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
   patroni postgresql python3-etcd python3-idna python3-etcd3 python3-etcd3gw
-
-# One of Restate's dependencies has an install script that sends telemetry.
-npm install --prefix $peers/restate --ignore-scripts --no-audit --no-fund --save-exact \
-  @restatedev/restate-server@1.8.1 @restatedev/restate-sdk@1.17.2
 
 micromamba create --yes --quiet --prefix $peers/kubernetes --channel conda-forge \
   kubernetes-server=1.34.3 kubernetes-client=1.34.3

@@ -19,15 +19,14 @@ export async function buildGoClient(folder: string): Promise<string> {
   return binary
 }
 
-/** Starts a client that speaks `api` to the cluster's servers, and waits until it is ready. */
+/** Starts a client that speaks etcd's API to the cluster's servers, and waits until it is ready. */
 export function startGoClient(
   { goClient }: { readonly goClient: string },
-  api: 'etcd' | 'restate',
   { cluster, token = '' }: Pick<Installation, 'cluster' | 'token'>,
   port: number,
 ): Promise<LineProgram> {
   const endpoints = cluster.servers.map(({ address }) => `${address}:${port}`)
-  const commandLine: CommandLine = ['env', `QUORATE_TOKEN=${token}`, goClient, api, ...endpoints]
+  const commandLine: CommandLine = ['env', `QUORATE_TOKEN=${token}`, goClient, ...endpoints]
 
   return LineProgram.start(cluster.client, commandLine, normalPriority)
 }

@@ -13,7 +13,6 @@ const comparisons = [
   { system: 'client', baseline: 'etcd' },
   { system: 'grpc', baseline: 'etcd' },
   { system: 'embedded', baseline: 'etcd' },
-  { system: 'client', baseline: 'restate' },
   { system: 'embedded', baseline: 'minimal_node' },
 ] as const
 

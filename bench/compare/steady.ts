@@ -4,12 +4,10 @@
 import { join } from 'node:path'
 import { servicePort } from '../support/clients/quorate.ts'
 import { compile } from '../support/compile.ts'
-import { eventually } from '../support/eventually.ts'
 import { etcd, clientPort as etcdPort } from '../support/servers/etcd.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'
 import { startGoClient } from './go-client.ts'
 import { Installation } from './installation.ts'
-import { missingRestate, restateSystem } from './restate.ts'
 import type { Run } from './run.ts'
 import { bankSystem, embeddedSystem, selfDrivenSystem, shippedCommand } from './shipped.ts'
 import { type NamedWorkload, runTrials, type Target, type Targets } from './trials.ts'
@@ -30,24 +28,17 @@ export async function measureLogic(run: Run): Promise<void> {
   const workloads = selectWorkloads(run, logicWorkloads)
   if (workloads.length === 0) return
 
-  const skipReason = missingRestate()
-  const hasRestate = skipReason === null
-  progress(hasRestate ? 'Starting a service, etcd and Restate ...' : `Restate is ${skipReason}`)
-
+  progress('Starting a service and etcd ...')
   const folder = join(run.folder, 'logic')
   await using quorate = await Installation.start(bankSystem(shipped), join(folder, 'quorate'))
   await using embedded = await Installation.start(embeddedSystem(shipped), join(folder, 'embedded'))
   await using etcdInstallation = await Installation.start(etcd, join(folder, 'etcd'))
-  await using restate = hasRestate
-    ? await Installation.start(restateSystem(run), join(folder, 'restate'))
-    : null
 
   const targets: Targets = {
     client: defaultTarget(quorate),
     embedded: defaultTarget(embedded),
     etcd: await startGrpcTarget(run, etcdInstallation, etcdPort),
   }
-  if (restate !== null) targets.restate = defaultTarget(restate)
 
   // The code that handles a log entry only becomes fast after thousands of entries.
   await callEach(targets, `counter 1 ${3 * effort.warmUpMs}`)
@@ -59,17 +50,9 @@ export async function measureLogic(run: Run): Promise<void> {
 
 async function checkBalances(targets: Targets): Promise<void> {
   for (const [name, { client }] of Object.entries(targets)) {
-    const check = async (): Promise<true> => {
-      const wrongCount = await client.call<number>('countWrong')
-      if (wrongCount === 0) return true
+    const wrongCount = await client.call<number>('countWrong')
+    if (wrongCount !== 0) {
       throw new Error(`${wrongCount} balances of "${name}" differ from the sum of their confirmed changes`)
-    }
-
-    if (name === 'restate') {
-      // Restate confirms a transfer before the credit is applied.
-      await eventually("Restate's credits", check)
-    } else {
-      await check()
     }
   }
 }
@@ -172,7 +155,7 @@ function defaultTarget(installation: Installation): Target {
 
 /** Returns a target that uses etcd's Go client. */
 async function startGrpcTarget(run: Run, installation: Installation, port: number): Promise<Target> {
-  return { installation, client: await startGoClient(run, 'etcd', installation, port) }
+  return { installation, client: await startGoClient(run, installation, port) }
 }
 
 async function startGrpcTargetWithWriter(
@@ -181,7 +164,7 @@ async function startGrpcTargetWithWriter(
   port: number,
 ): Promise<Target> {
   const target = await startGrpcTarget(run, installation, port)
-  return { ...target, backgroundWriter: await startGoClient(run, 'etcd', installation, port) }
+  return { ...target, backgroundWriter: await startGoClient(run, installation, port) }
 }
 
 async function callEach(targets: Targets, command: string): Promise<void> {

@@ -11,7 +11,6 @@ export const systemTitles = {
   untuned: 'Quorate, untuned Corosync',
   etcd: 'etcd',
   zookeeper: 'ZooKeeper',
-  restate: 'Restate',
 } as const
 
 export type SystemName = keyof typeof systemTitles
@@ -64,7 +63,7 @@ const clientAndEtcd = ['client', 'etcd'] as const
 const withEmbedded = [...clientAndEtcd, 'embedded'] as const
 const withGrpc = [...clientAndEtcd, 'grpc'] as const
 const allStores = [...withGrpc, 'embedded', 'zookeeper'] as const
-const logicSystems = ['etcd', 'client', 'embedded', 'restate'] as const
+const logicSystems = ['etcd', 'client', 'embedded'] as const
 const pinnedSystems = ['tuned', 'untuned'] as const
 
 /**
@@ -73,7 +72,7 @@ const pinnedSystems = ['tuned', 'untuned'] as const
  */
 export const floorSystems: readonly SystemName[] = ['embedded', 'minimal_c', 'minimal_node']
 
-/** Quorate and Restate run these on the server, whereas etcd's client has to use compare-and-swap. */
+/** Quorate runs these on the server, whereas etcd's client has to use compare-and-swap. */
 export const logicWorkloads: Workloads = {
   counter_64_per_s: {
     title: 'increments/s of one counter, 64 callers',
@@ -311,7 +310,7 @@ export interface ResultTable {
   readonly systems: readonly SystemName[]
 }
 
-const products = ['client', 'grpc', 'embedded', 'etcd', 'zookeeper', 'restate'] as const
+const products = ['client', 'grpc', 'embedded', 'etcd', 'zookeeper'] as const
 
 export const resultTables: readonly ResultTable[] = [
   {

@@ -3,7 +3,6 @@
 
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { missingRestate } from '../../bench/compare/restate.ts'
 import { benchNames, loadBench, type Row } from '../../scripts/bench/bench.ts'
 import { readThresholds } from '../../scripts/bench/thresholds.ts'
 import { clusterTest } from '../support/cluster-test.ts'
@@ -12,7 +11,6 @@ import { run } from '../support/tools.ts'
 
 const onDaemons = clusterTest('benchmarks on daemons')
 const withPeers = clusterTest('the comparisons', findMissing('etcd'))
-if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 
 function chooseSuite(name: string, needsCluster: boolean) {
   if (name === 'compare' || name === 'load') return withPeers

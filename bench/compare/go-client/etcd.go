@@ -219,7 +219,7 @@ func measureSeparateClients(l load, endpoint string) callStats {
 	return l.measure(func(caller int) { transfer(banks[caller]) })
 }
 
-// An etcdBank implements bank with one key per account.
+// An etcdBank is the counterpart of the service in ../bank.ts, with one key per account.
 type etcdBank struct{ *clientv3.Client }
 
 // Long pauses favor etcd's throughput, because fewer attempts conflict.

@@ -1,8 +1,8 @@
-// Command go-client puts load on etcd, on Quorate's gRPC interface, or on Restate. It is written in Go because a
-// JavaScript client would use half of the host's CPU time and hold these servers back. It speaks the line-based
-// protocol of support/line-program.ts.
+// Command go-client puts load on etcd or on Quorate's gRPC interface. It is written in Go because a JavaScript client
+// would use half of the host's CPU time and hold these servers back. It speaks the line-based protocol of
+// support/line-program.ts.
 //
-// Usage: go-client etcd|restate HOST:PORT...
+// Usage: go-client HOST:PORT...
 package main
 
 import (
@@ -49,15 +49,7 @@ type commands map[string]func(load) any
 func main() {
 	debug.SetGCPercent(gcPercent)
 
-	api, endpoints := os.Args[1], os.Args[2:]
-	switch api {
-	case "etcd":
-		serveCommands(etcdCommands(endpoints))
-	case "restate":
-		serveCommands(restateCommands(endpoints))
-	default:
-		log.Panicf("The API must be etcd or restate (got %s)", api)
-	}
+	serveCommands(etcdCommands(os.Args[1:]))
 }
 
 // serveCommands executes commands until stdin is closed.
@@ -172,13 +164,6 @@ func check(err error) {
 	}
 }
 
-// A bank is the counterpart of the service in ../bank.ts.
-type bank interface {
-	increment()
-	transfer(from, to int)
-	balance(account int) int64
-}
-
 const accountCount = 1000
 
 // counterAccount is one extra account, which transfers never touch.
@@ -187,13 +172,13 @@ const counterAccount = accountCount
 // expectedBalances holds the sum of the confirmed changes to each account.
 var expectedBalances [accountCount + 1]atomic.Int64
 
-func increment(b bank) {
+func increment(b etcdBank) {
 	b.increment()
 	expectedBalances[counterAccount].Add(1)
 }
 
 // transfer moves one unit between two different random accounts.
-func transfer(b bank) {
+func transfer(b etcdBank) {
 	from := rand.Intn(accountCount)
 	to := (from + 1 + rand.Intn(accountCount-1)) % accountCount
 
@@ -203,7 +188,7 @@ func transfer(b bank) {
 }
 
 // countWrong returns the number of accounts whose balance differs from the confirmed changes.
-func countWrong(b bank) int64 {
+func countWrong(b etcdBank) int64 {
 	var wrong atomic.Int64
 	const readers = 16
 
