@@ -3,6 +3,7 @@
 
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ClusterNode } from '@quorate/testkit'
 import { buildProgram } from '../../scripts/build-deb.ts'
 import { servicePort } from '../support/clients/quorate.ts'
 import { type CommandLine, LineProgram, normalPriority, sourceCommand } from '../support/line-program.ts'
@@ -91,8 +92,13 @@ export function embeddedSystem(shipped: Shipped): ServerSystem {
 /**
  * Describes an application that has no separate client, because one of its own processes, the driver,
  * generates the load. The application must accept the arguments `DATA_PATH [driver]`.
+ *
+ * @param listOptions returns a node's options, which precede those arguments
  */
-export function selfDrivenSystem(application: CommandLine): ServerSystem {
+export function selfDrivenSystem(
+  application: CommandLine,
+  listOptions: (node: ClusterNode, nodes: readonly ClusterNode[]) => string[] = () => [],
+): ServerSystem {
   // Set by `prepare`, which always runs before `connect`.
   let driverCommandLine: CommandLine
 
@@ -100,8 +106,8 @@ export function selfDrivenSystem(application: CommandLine): ServerSystem {
     name: 'quorate',
     packages: [],
 
-    prepare(node, _nodes, folder) {
-      const commandLine: CommandLine = [...application, join(folder, 'storage')]
+    prepare(node, nodes, folder) {
+      const commandLine: CommandLine = [...application, ...listOptions(node, nodes), join(folder, 'storage')]
       if (node.id !== driverNodeId) return commandLine
 
       // `connect` starts the driver as the client, so this node's server is only a placeholder.

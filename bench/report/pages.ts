@@ -17,7 +17,7 @@ const frameworkBenches = ['transport', 'replica', 'storage', 'settings']
 export async function renderPages(): Promise<Record<string, string>> {
   const comparison = readRows('compare')
   const load = readRows('load')
-  const otherBenches = benchNames().filter((bench) => !frameworkBenches.includes(bench))
+  const otherBenches = benchNames().filter((bench) => bench !== 'raft' && !frameworkBenches.includes(bench))
 
   return {
     'README.md': fillPage('README.md', { comparison: formatReadmeComparison(comparison) }),
@@ -25,6 +25,7 @@ export async function renderPages(): Promise<Record<string, string>> {
       load: formatLoad(load),
       comparison: formatComparison(comparison),
       framework: await formatSummary(frameworkBenches),
+      raft: await formatSummary(['raft']),
       others: await formatSummary(otherBenches),
       sources: formatSources(),
     }),

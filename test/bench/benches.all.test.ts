@@ -11,9 +11,11 @@ import { run } from '../support/tools.ts'
 
 const onDaemons = clusterTest('benchmarks on daemons')
 const withPeers = clusterTest('the comparisons', findMissing('etcd'))
+const withRaft = clusterTest('the comparison with hashicorp/raft', findMissing('raft'))
 
 function chooseSuite(name: string, needsCluster: boolean) {
   if (name === 'compare' || name === 'load') return withPeers
+  if (name === 'raft') return withRaft
   return needsCluster ? onDaemons : test
 }
 
@@ -36,3 +38,4 @@ for (const name of benchNames()) {
 test.run()
 onDaemons.run()
 withPeers.run()
+withRaft.run()

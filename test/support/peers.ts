@@ -1,4 +1,4 @@
-// Paths of the third-party software that the store is tested with. scripts/install-peers.sh installs it.
+// Paths of the third-party software for tests and benchmarks. scripts/install-peers.sh installs it.
 
 import { existsSync } from 'node:fs'
 
@@ -14,6 +14,9 @@ export const peers = {
 
   /** The folder of etcd's sources, with its .proto files. */
   etcdSources: `${folder}/etcd/usr/share/gocode/src/go.etcd.io/etcd`,
+
+  /** The root of the unpacked packages of hashicorp/raft and Go. */
+  raft: `${folder}/raft`,
 
   apiserver: `${folder}/kubernetes/bin/kube-apiserver`,
   controllerManager: `${folder}/kubernetes/bin/kube-controller-manager`,

@@ -1,5 +1,5 @@
 // The data that the compared stores are loaded with, and the probes that detect when a store has recovered.
-// Keep the keys and values in sync with compare/go-client/etcd.go.
+// Keep the keys and values in sync with compare/go-client/etcd.go and raft/peer/machine.go.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { repeatConcurrently } from '../callers.ts'
