@@ -8,6 +8,7 @@ import { findMissing } from '../test/support/peers.ts'
 import { Installation } from './compare/installation.ts'
 import { buildShipped, embeddedSystem } from './compare/shipped.ts'
 import { buildPeer, readPeerVersions } from './raft/peer.ts'
+import { callerCounts } from './raft/steps.ts'
 import type { CallStats } from './support/callers.ts'
 import { packageVersion, runTool } from './support/compile.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
@@ -25,9 +26,6 @@ const efforts: Efforts<Effort> = {
   smoke: { trials: 1, warmUpMs: 20, measureMs: 50 },
 }
 
-/** The numbers of calls in flight at which the rate is measured. The highest of these rates is the peak. */
-const callerCounts = [64, 256, 1024, 4096, 16_384]
-
 const systems = ['embedded', 'raft'] as const
 type BySystem<T> = Readonly<Record<(typeof systems)[number], T>>
 
@@ -38,15 +36,8 @@ export const bench: Bench = {
   description: 'an embedded replica against hashicorp/raft: latency of a single put, and puts/s',
   needsCluster: true,
 
-  published: {
-    write_1_vs_raft: 'a single put in ms, in Quorate and in hashicorp/raft',
-    write_64_vs_raft: 'puts/s with 64 in flight, in Quorate and in hashicorp/raft',
-    write_256_vs_raft: 'the same with 256 in flight',
-    write_1024_vs_raft: 'the same with 1,024 in flight',
-    write_4096_vs_raft: 'the same with 4,096 in flight',
-    write_16384_vs_raft: 'the same with 16,384 in flight',
-    write_peak_vs_raft: "the same at each system's peak",
-  },
+  // The report has a separate table for these results.
+  published: {},
 
   async run({ effort: effortName, progress }) {
     const missing = findMissing('raft')

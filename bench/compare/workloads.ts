@@ -248,13 +248,6 @@ const delayWorkloads: Workloads = {
     systems: clientAndEtcd,
     delayMs: 0.5,
   },
-  delay_near_64_per_s: {
-    title: 'puts/s with 0.5 ms of delay, 64 in flight',
-    command: 'write',
-    callers: 64,
-    systems: clientAndEtcd,
-    delayMs: 0.5,
-  },
   delay_far_1_ms: {
     title: 'a single put with 5 ms of delay, ms',
     command: 'write',
@@ -308,6 +301,9 @@ export interface ResultTable {
   readonly heading: string
   readonly titles: Titles
   readonly systems: readonly SystemName[]
+
+  /** True if the table belongs on the page with the details instead of in the guide. */
+  readonly isMinor?: true
 }
 
 const products = ['client', 'grpc', 'embedded', 'etcd', 'zookeeper'] as const
@@ -324,9 +320,20 @@ export const resultTables: readonly ResultTable[] = [
     heading: 'The floor of a write',
     titles: { write_1_ms: 'a single put, ms', write_1_follower_cpu_us: "a follower's CPU time for it, µs" },
     systems: floorSystems,
+    isMinor: true,
   },
-  { heading: "Corosync's tuning", titles: listTitles(pinnedWorkloads), systems: pinnedSystems },
-  { heading: 'Writes with network delay', titles: listTitles(delayWorkloads), systems: products },
+  {
+    heading: "Corosync's tuning",
+    titles: listTitles(pinnedWorkloads),
+    systems: pinnedSystems,
+    isMinor: true,
+  },
+  {
+    heading: 'Writes with network delay',
+    titles: listTitles(delayWorkloads),
+    systems: products,
+    isMinor: true,
+  },
   { heading: 'Locks and watches', titles: listTitles(lockAndWatchWorkloads), systems: products },
   { heading: 'Failures', titles: failureResults, systems: products },
   {

@@ -1,6 +1,4 @@
-// The report's tables and plot for the comparison with other systems. Next to each of Quorate's results is a
-// factor, which says how many times better it is than etcd's. A factor is computed from the two numbers as
-// they are printed, so that a reader can check it.
+// The report's tables and plot for the comparison of our services with etcd and ZooKeeper.
 
 import { ratioRowName, rowName } from '../compare/rows.ts'
 import {
@@ -13,36 +11,58 @@ import {
   systemNames,
   systemTitles,
 } from '../compare/workloads.ts'
-import { formatNumber, formatTable, notMeasured, roundAsPrinted } from './markdown.ts'
+import { findPeakRate } from './load.ts'
+import {
+  computeFactor,
+  formatNumber,
+  formatTable,
+  formatWithFactor,
+  notMeasured,
+  roundAsPrinted,
+} from './markdown.ts'
 import { type Factor, type Point, plotFactors } from './plots.ts'
 import type { RowsByName } from './raw-results.ts'
 
-/** The README shows these results, however they turn out. The plain operations come first. */
-const readmeResults = [
-  'write_1_ms',
-  'write_64_per_s',
-  'read_64_per_s',
-  'mixed_64_per_s',
-  'lock_cycles_per_s',
-  'fail_over_s',
-  'restart_busy_s',
-  'transfer_64_per_s',
-  'transfer_apart_per_s',
-  'counter_64_per_s',
-]
+/** The README shows these results however they turn out, as well as the peak rate and our worst result. */
+const readmeResults = ['write_1_ms', 'read_64_per_s', 'lock_cycles_per_s', 'counter_64_per_s', 'fail_over_s']
 
-const factorFormat = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 })
+/** @param loadRows the results of the benchmark `load`, which is the only one that saturates etcd */
+export function formatReadmeComparison(rows: RowsByName, loadRows: RowsByName): string {
+  const columns = ['client', 'etcd'] as const
+  const results = new Set([...readmeResults, findWorstResult(rows)])
 
-export function formatReadmeComparison(rows: RowsByName): string {
-  return formatResults(rows, readmeResults, ['client', 'embedded', 'etcd'])
+  const etcdPeak = findPeakRate(loadRows, 'etcd')
+  const ourPeak = { value: findPeakRate(loadRows, 'client'), better: 'higher' } as const
+  const peakLine = ['puts/s at the peak', formatWithFactor(ourPeak, etcdPeak), formatNumber(etcdPeak)]
+
+  const lines = [...results].map((result) => formatLine(rows, result, columns))
+  return formatTable(['', "Quorate's services", 'etcd'], [peakLine, ...lines])
+}
+
+/** Returns the result in which our own client is furthest behind etcd. */
+function findWorstResult(rows: RowsByName): string {
+  const factorOf = (result: string): number =>
+    findFactor(rows, 'client', result)?.value ?? Number.POSITIVE_INFINITY
+
+  return Object.keys(resultTitles).reduce((worst, next) => (factorOf(next) < factorOf(worst) ? next : worst))
 }
 
 export function formatComparison(rows: RowsByName): string {
-  const sections = resultTables.flatMap(({ heading, titles, systems }) => [
+  const tables = resultTables.filter(({ isMinor }) => !isMinor)
+  return [formatSections(rows, tables), '### Notes on these tables', formatNotes(rows)].join('\n\n')
+}
+
+export function formatMinorComparison(rows: RowsByName): string {
+  const tables = resultTables.filter(({ isMinor }) => isMinor)
+  return formatSections(rows, tables)
+}
+
+function formatSections(rows: RowsByName, tables: readonly ResultTable[]): string {
+  const sections = tables.flatMap(({ heading, titles, systems }) => [
     `### ${heading}`,
     formatResults(rows, Object.keys(titles), systems),
   ])
-  return [...sections, '### Notes on these tables', formatNotes(rows)].join('\n\n')
+  return sections.join('\n\n')
 }
 
 export function plotComparison(rows: RowsByName): Promise<string> {
@@ -60,9 +80,8 @@ function findFactor(rows: RowsByName, system: SystemName, result: string): Facto
   if (ours === undefined || etcd === undefined || ratios === undefined) return null
 
   const toFactor = (ratio: number): number => (ours.better === 'higher' ? ratio : 1 / ratio)
-  const value = toFactor(roundAsPrinted(ours.value) / roundAsPrinted(etcd.value))
   const range = (ratios.range ?? [ratios.value]).map(toFactor)
-  return { value, low: Math.min(...range), high: Math.max(...range) }
+  return { value: computeFactor(ours, etcd.value), low: Math.min(...range), high: Math.max(...range) }
 }
 
 function listPoints(rows: RowsByName, { titles, systems }: ResultTable): Point[] {
@@ -85,21 +104,23 @@ function formatResults(rows: RowsByName, results: readonly string[], systems: re
   const columns = systems.filter((system) => results.some((result) => rows.has(rowName(system, result))))
   if (columns.length < 2) return `This comparison was ${notMeasured}.`
 
-  const formatCell = (system: SystemName, result: string): string => {
+  const lines = results.map((result) => formatLine(rows, result, columns))
+  return formatTable(['', ...columns.map((system) => systemTitles[system])], lines)
+}
+
+function formatLine(rows: RowsByName, result: string, columns: readonly SystemName[]): string[] {
+  const etcd = columns.includes('etcd') ? rows.get(rowName('etcd', result)) : undefined
+
+  const cells = columns.map((system) => {
     const row = rows.get(rowName(system, result))
     if (row === undefined) return ''
 
-    const value = formatNumber(row.value)
-    const factor = columns.includes('etcd') ? findFactor(rows, system, result) : null
-    return factor === null ? value : `${value} (${factorFormat.format(factor.value)}×)`
-  }
-
-  const body = results.map((result) => {
-    const cells = columns.map((system) => formatCell(system, result))
-    if (cells.join('') === '') cells[0] = notMeasured
-    return [resultTitles[result] as string, ...cells]
+    const hasFactor = etcd !== undefined && rows.has(ratioRowName(system, result, 'etcd'))
+    return hasFactor ? formatWithFactor(row, etcd.value) : formatNumber(row.value)
   })
-  return formatTable(['', ...columns.map((system) => systemTitles[system])], body)
+  if (cells.join('') === '') cells[0] = notMeasured
+
+  return [resultTitles[result] as string, ...cells]
 }
 
 function formatNotes(rows: RowsByName): string {

@@ -48,14 +48,14 @@ export function plotLoad(rows: RowsByName): Promise<string> {
   return plotLatencies(points)
 }
 
-export function formatLoad(rows: RowsByName): string {
-  return [
-    'Each cell has the median and the 99th percentile of the latency, in ms:',
-    formatSteps(rows, formatLatencies),
-    "The next table shows how much of the two cores is busy, as the sum of Corosync's three daemons, the three servers and the client:",
-    formatSteps(rows, formatCores),
-  ].join('\n\n')
+/** Returns the highest rate that a system achieved at any offered load. */
+export function findPeakRate(rows: RowsByName, system: LoadSystem): number {
+  return Math.max(...offeredRates.map((rate) => findStep(rows, system, rate)?.get('achieved_per_s') ?? 0))
 }
+
+export const formatLatencyTable = (rows: RowsByName): string => formatSteps(rows, formatLatencies)
+
+export const formatCoresTable = (rows: RowsByName): string => formatSteps(rows, formatCores)
 
 /** Formats a table with a line per rate and a column per system. */
 function formatSteps(rows: RowsByName, formatStep: (step: Step, system: LoadSystem) => string): string {

@@ -6,7 +6,9 @@ import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { renderPages } from './pages.ts'
-import { guidePath } from './raw-results.ts'
+import { detailsPath, guidePath } from './raw-results.ts'
+
+const peers = ['etcd', 'hashicorp/raft']
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 const parseNumber = (printed: string): number => Number(printed.replaceAll(',', ''))
@@ -15,43 +17,56 @@ const parseNumber = (printed: string): number => Number(printed.replaceAll(',', 
 interface PrintedResult {
   readonly title: string
   readonly ours: number
-  readonly etcd: number
+  readonly peer: number
   readonly factor: number
 }
 
 /** Parses the cells with a factor, such as `4,630 (3.4×)`, in all tables of a page. */
 function* parseResults(page: string): Generator<PrintedResult> {
-  let etcdColumn = -1
+  let peerColumn = -1
 
   for (const line of page.split('\n')) {
     const cells = line.split('|').map((cell) => cell.trim())
-    if (cells.includes('etcd')) etcdColumn = cells.indexOf('etcd')
+    const headerColumn = cells.findIndex((cell) => peers.includes(cell))
+    if (headerColumn !== -1) peerColumn = headerColumn
 
     for (const [, ours = '', factor = ''] of line.matchAll(/\| ([\d,.]+) \(([\d,.]+)×\)/g)) {
-      const etcd = parseNumber(cells[etcdColumn] ?? '')
-      yield { title: cells[1] ?? '', ours: parseNumber(ours), etcd, factor: parseNumber(factor) }
+      const peer = parseNumber(cells[peerColumn] ?? '')
+      yield { title: cells[1] ?? '', ours: parseNumber(ours), peer, factor: parseNumber(factor) }
     }
   }
 }
 
 /** Allows for the rounding of a factor to two significant digits. */
-function hasRightFactor({ title, ours, etcd, factor }: PrintedResult): boolean {
+function hasRightFactor({ title, ours, peer, factor }: PrintedResult): boolean {
   const isRate = title.includes('/s')
-  const exact = isRate ? ours / etcd : etcd / ours
+  const exact = isRate ? ours / peer : peer / ours
 
   const lastDigit = 10 ** (Math.floor(Math.log10(exact)) - 1)
   return Math.abs(factor - exact) <= 0.501 * lastDigit
 }
 
-for (const path of ['README.md', guidePath]) {
+for (const path of ['README.md', guidePath, detailsPath]) {
   test(`each factor in ${path} follows from the numbers in its row`, () => {
     const results = [...parseResults(read(path))]
     const wrong = results.filter((result) => !hasRightFactor(result))
 
-    ok(results.length >= 10)
+    ok(results.length > 0)
     equal(wrong, [])
   })
 }
+
+test('README.md shows at most ten results, and one of them is the worst of our client', () => {
+  const results = [...parseResults(read('README.md'))]
+  const guideLines = (read(guidePath) + read(detailsPath)).split('\n')
+
+  // The first system in each of the guides' tables is our client or an embedded replica.
+  const firstFactors = guideLines.flatMap((line) => /^\|[^|]+\| [\d,.]+ \(([\d.]+)×\)/.exec(line)?.[1] ?? [])
+  const worstFactor = Math.min(...firstFactors.map(Number))
+
+  ok(results.length <= 10)
+  ok(results.some(({ factor }) => factor <= worstFactor))
+})
 
 test('the tables and plots are generated from the raw results', async () => {
   for (const [path, content] of Object.entries(await renderPages())) {

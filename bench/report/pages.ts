@@ -1,13 +1,19 @@
-// Generates the measured parts of README.md and docs/guides/performance.md, and their plots, from the raw
+// Generates the measured parts of README.md and of the performance guides, and their plots, from the raw
 // results. A generated part lies between the comments `<!-- measured: NAME -->` and `<!-- measured: end -->`.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
 import { benchNames } from '../../scripts/bench/bench.ts'
-import { formatComparison, formatReadmeComparison, plotComparison } from './comparison.ts'
-import { formatLoad, plotLoad } from './load.ts'
-import { guidePath, readRows, resultsFolder } from './raw-results.ts'
+import {
+  formatComparison,
+  formatMinorComparison,
+  formatReadmeComparison,
+  plotComparison,
+} from './comparison.ts'
+import { formatCoresTable, formatLatencyTable, plotLoad } from './load.ts'
+import { formatRaft, formatReadmeRaft } from './raft.ts'
+import { detailsPath, guidePath, readRows, resultsFolder } from './raw-results.ts'
 import { formatSources, formatSummary } from './summary.ts'
 
 /** The benchmarks of the framework itself, from its bindings upward. */
@@ -17,15 +23,23 @@ const frameworkBenches = ['transport', 'replica', 'storage', 'settings']
 export async function renderPages(): Promise<Record<string, string>> {
   const comparison = readRows('compare')
   const load = readRows('load')
-  const otherBenches = benchNames().filter((bench) => bench !== 'raft' && !frameworkBenches.includes(bench))
+  const raft = readRows('raft')
+  const otherBenches = benchNames().filter((bench) => !frameworkBenches.includes(bench))
 
   return {
-    'README.md': fillPage('README.md', { comparison: formatReadmeComparison(comparison) }),
+    'README.md': fillPage('README.md', {
+      raft: formatReadmeRaft(raft),
+      comparison: formatReadmeComparison(comparison, load),
+    }),
     [guidePath]: fillPage(guidePath, {
-      load: formatLoad(load),
+      raft: formatRaft(raft),
+      load: formatLatencyTable(load),
       comparison: formatComparison(comparison),
+    }),
+    [detailsPath]: fillPage(detailsPath, {
       framework: await formatSummary(frameworkBenches),
-      raft: await formatSummary(['raft']),
+      cores: formatCoresTable(load),
+      comparison: formatMinorComparison(comparison),
       others: await formatSummary(otherBenches),
       sources: formatSources(),
     }),

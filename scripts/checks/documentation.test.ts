@@ -190,12 +190,12 @@ test("docs/README.md, which is also the site's menu, lists every page in docs", 
   )
 })
 
-test('README.md has at most 1,450 words', () => {
+test('README.md has at most 1,700 words', () => {
   const words = read('README.md')
     .trim()
     .split(/[\s|]+/).length
 
-  ok(words <= 1450, `README.md has ${words} words. Move some to a page of docs.`)
+  ok(words <= 1700, `README.md has ${words} words. Move some to a page of docs.`)
 })
 
 test('every TypeScript example compiles as written', async () => {

@@ -1,7 +1,11 @@
 // Runs the tour of `npm start -- --once` as users do. main.long.test.ts has more cases.
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { clusterTest } from '@quorate/test-support/cluster-test'
+import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
-import { is, match } from 'uvu/assert'
+import { is, match, ok } from 'uvu/assert'
 import { run } from './main-process.test-support.ts'
 
 test('--once prints the tour as text and exits with 0', async () => {
@@ -32,3 +36,26 @@ test('--help lists the options', async () => {
 })
 
 test.run()
+
+const onDaemons = clusterTest('the tour on real daemons')
+
+/** Ring ids, log indexes and the donor differ from run to run. */
+const maskVariableParts = (text: string): string =>
+  text.replace(/\b(ring|entry|to|from node) [\d.a-f]+\b/g, '$1 N')
+
+onDaemons("--corosync --once prints the lines of the README's excerpt, in their order", async () => {
+  const readme = readFileSync(join(root, 'README.md'), 'utf8')
+  const [excerpt = ''] = /^1\. Write a key\n.*?(?=\n```)/ms.exec(readme) ?? []
+  ok(excerpt !== '')
+
+  const { stdout, stderr, code } = await run('--corosync', '--once')
+
+  is(code, 0, stderr)
+  let unmatchedOutput = maskVariableParts(stdout)
+  for (const line of maskVariableParts(excerpt).replaceAll(' …', '').split('\n')) {
+    match(unmatchedOutput, line, `The tour has no line "${line}":\n${stdout}`)
+    unmatchedOutput = unmatchedOutput.slice(unmatchedOutput.indexOf(line) + line.length)
+  }
+})
+
+onDaemons.run()
