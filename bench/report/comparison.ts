@@ -33,7 +33,11 @@ export function formatReadmeComparison(rows: RowsByName, loadRows: RowsByName): 
 
   const etcdPeak = findPeakRate(loadRows, 'etcd')
   const ourPeak = { value: findPeakRate(loadRows, 'client'), better: 'higher' } as const
-  const peakLine = ['puts/s at the peak', formatWithFactor(ourPeak, etcdPeak), formatNumber(etcdPeak)]
+  const peakLine = [
+    'puts/s at the peak of a rising load',
+    formatWithFactor(ourPeak, etcdPeak),
+    formatNumber(etcdPeak),
+  ]
 
   const lines = [...results].map((result) => formatLine(rows, result, columns))
   return formatTable(['', "Quorate's services", 'etcd'], [peakLine, ...lines])
