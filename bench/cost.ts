@@ -31,7 +31,7 @@ const efforts = {
 /** Number of calls that warm up a process, as a fraction of the measured ones. */
 const warmUpFraction = 0.5
 
-/** The options with which the Debian package starts Node.js. */
+/** The options with which the Debian package starts Node.js. Unlike `serve`, we do not call `limitGarbage`. */
 const runtimeOptions = ['--max-semi-space-size=16', '--no-memory-reducer']
 
 const workloadNames = Object.keys(callsByWorkload) as WorkloadName[]

@@ -13,7 +13,7 @@ import { equal, ok } from 'uvu/assert'
 /** Heap of the idle node after a full garbage collection, as measured. */
 const liveHeapMb = 90
 
-/** `limitGarbage` lets the heap grow to 1.5 times its live data, which includes the calls. */
+/** `limitGarbage` lets a heap of this size grow to 1.5 times its live data, which includes the calls. */
 const heapGrowthMb = 1.5 * (liveHeapMb + callMemoryMb) - liveHeapMb
 
 /** V8 collects dead buffers only after the memory outside the heap has grown by 64 MB. */

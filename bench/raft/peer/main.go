@@ -23,8 +23,9 @@ const (
 	// flight only make the queue longer.
 	batchEntriesMax = 1024
 
-	// cachedEntries exceeds the number of calls in flight, so that the leader replicates from memory.
-	cachedEntries = 32768
+	// recentEntries is well above the number of calls in flight. This many entries are cached in memory, and stay in
+	// the log after a snapshot, so that a follower that lags does not need the snapshot.
+	recentEntries = 65536
 
 	// electionTimeout is long enough for the driver to remain the leader on a busy host.
 	electionTimeout = 5 * time.Second
@@ -66,6 +67,7 @@ func openNode(address, folder string) *raft.Raft {
 	config.ElectionTimeout = electionTimeout
 	config.LeaderLeaseTimeout = electionTimeout
 	config.SnapshotInterval = snapshotInterval
+	config.TrailingLogs = recentEntries
 
 	// Every commit is synced. Only the list of free pages is not, because bbolt can rebuild it. That list is long
 	// after the log was cut, and writing it would slow down every commit.
@@ -74,7 +76,7 @@ func openNode(address, folder string) *raft.Raft {
 		Path:        filepath.Join(folder, "raft.db"),
 		BoltOptions: &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType},
 	}))
-	cachedLog := must(raft.NewLogCache(cachedEntries, store))
+	cachedLog := must(raft.NewLogCache(recentEntries, store))
 	snapshots := must(raft.NewFileSnapshotStore(folder, retainedSnapshots, os.Stderr))
 
 	return must(raft.NewRaft(config, &machine{values: map[string]string{}}, cachedLog, store, snapshots, listen(address)))

@@ -26,6 +26,8 @@ export function limitGarbage(): void {
 
   // V8 accepts only a percentage, because it ignores `--initial-old-space-size` after startup. A heap cannot
   // grow much without minor collections, so these keep the percentage current at no cost to an idle process.
+  // The observer runs between turns, so after a single turn that allocates a lot, such as a migration, the
+  // percentage is too high until the following major collection.
   new PerformanceObserver(adjustGrowth).observe({ type: 'gc' })
 }
 
