@@ -29,6 +29,7 @@ const image = join(pool, 'image')
 const ballast = join(pool, 'ballast')
 const mountPoint = join(folder, 'disk')
 const path = join(mountPoint, 'replica')
+const journal = { offset: '8M', mebibytes: 4 }
 
 createDisk()
 mountDisk()
@@ -47,12 +48,14 @@ function createDisk(): void {
   mkdirSync(mountPoint)
   exec('mount', '-t', 'tmpfs', '-o', 'size=48m', 'none', pool)
   exec('truncate', '--size=40M', image)
-  exec('mkfs.ext4', '-q', '-F', '-b', '4096', '-E', 'lazy_itable_init=0,lazy_journal_init=0', image)
+
+  const journalOptions = ['-J', `size=${journal.mebibytes},location=${journal.offset}`]
+  const eagerOptions = ['-E', 'lazy_itable_init=0,lazy_journal_init=0']
+  exec('mkfs.ext4', '-q', '-F', '-b', '4096', ...journalOptions, ...eagerOptions, image)
 }
 
-/** The long commit interval keeps the journal from failing too, which would make the file system read-only. */
 function mountDisk(): void {
-  exec('mount', '-o', 'loop,commit=600', image, mountPoint)
+  exec('mount', '-o', 'loop', image, mountPoint)
 }
 
 async function failWrite(): Promise<string> {
@@ -75,6 +78,9 @@ async function failWrite(): Promise<string> {
 function fillPool(): void {
   exec('sync', '--file-system', mountPoint)
   exec('fallocate', '--dig-holes', image)
+
+  // The journal can commit at any time, and if that failed too, the file system would become read-only.
+  exec('fallocate', '--offset', journal.offset, '--length', `${journal.mebibytes}M`, image)
 
   const { bavail, bsize } = statfsSync(pool)
   writeFileSync(ballast, Buffer.alloc(bavail * bsize))
