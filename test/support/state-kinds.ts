@@ -117,7 +117,8 @@ export const stateKinds: Readonly<Record<string, StateKind>> = {
     fills: [
       'sessions',
       'ended',
-      'clients',
+      'bytesByClient',
+      'sessionsByClient',
       'locks',
       'values',
       'requests',
