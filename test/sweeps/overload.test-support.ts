@@ -34,10 +34,14 @@ const growthMbMax = {
 /** Guards against a sweep that passes only because it found too little to attack. */
 const roundsMin = { routes: 280, websocket: 280, gateway: 100, http2: 100, uploads: 3 }
 
-/** These reads always fail, because the group has no CA yet and is not managed by `quorate cluster`. */
+/**
+ * These reads always fail, because the group has no CA yet and is not managed by `quorate cluster`, and
+ * because only the operator's socket checks a recovery.
+ */
 const unavailableReads = [
   'GET /queries/cluster/tokens',
   'GET /tls/ca',
+  'POST /queries/admin/checkRecovery',
   'POST /queries/cluster/roster',
   'POST /queries/cluster/tokens',
 ]
