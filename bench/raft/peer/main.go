@@ -30,10 +30,6 @@ const (
 	// electionTimeout is long enough for the driver to remain the leader on a busy host.
 	electionTimeout = 5 * time.Second
 
-	// snapshotInterval makes every trial pay for cutting the log, as it does in Quorate. The library waits for one to
-	// two intervals, and then takes a snapshot if there are enough new entries.
-	snapshotInterval = time.Second
-
 	retainedSnapshots = 1
 )
 
@@ -66,7 +62,6 @@ func openNode(address, folder string) *raft.Raft {
 	config.HeartbeatTimeout = electionTimeout
 	config.ElectionTimeout = electionTimeout
 	config.LeaderLeaseTimeout = electionTimeout
-	config.SnapshotInterval = snapshotInterval
 	config.TrailingLogs = recentEntries
 
 	// Every commit is synced. Only the list of free pages is not, because bbolt can rebuild it. That list is long
