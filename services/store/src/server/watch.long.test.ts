@@ -3,6 +3,7 @@
 import type { KeyChange } from '@quorate/client'
 import { MemoryDisk, recover } from '@quorate/core'
 import { asJson, type WatchedChange } from '@quorate/test-support/store-visitor'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import type { StoreReplica } from '../machine/machine.ts'
@@ -190,9 +191,17 @@ test('after a recovery, no revision is reused, and every watch must start over',
   await group.restart(1)
   ok((await put(group.node(1).replica)).revision > lost.revision + 1e9)
 
+  // The replaced node pauses its stream like any node without a majority (C1.8), and never sends the new value.
   group.network.heal()
-  // The stream ends without the new value.
-  for await (const part of parts) is(part.includes('"type":"put"'), false)
+  await waitUntil(() => second.status.obstacle?.reason === 'replaced')
+  let lastEvents = ''
+  for await (const part of parts.values({ preventCancel: true })) {
+    lastEvents += part
+    if (lastEvents.includes('no-quorum')) break
+  }
+  is(lastEvents.includes('"type":"put"'), false)
+  await parts.cancel()
+
   is((await visitor.ask(1, 'POST /watches/store/changes', asJson({ after: lost.revision }))).status, 410)
 })
 
