@@ -33,7 +33,8 @@ function createBlockedGroup(reason: string) {
 
   for (const nodeid of setting.voters.nodeids) {
     const replica = startIdleReplica(nodeid, group)
-    Object.assign(replica.state, { obstacle: { reason } })
+    assert.ok(replica.state.view !== null)
+    Object.assign(replica.state.view, { obstacle: { reason } })
     group.replicas.set(nodeid, replica)
   }
 
