@@ -28,11 +28,13 @@ test('the error lists every address of a host name if all connections fail', asy
 type LookupCallback = (error: null, addresses: readonly dns.LookupAddress[]) => void
 
 test('the error tells a node that cannot be reached from one that does not respond', async () => {
-  const silentUrl = await listen(createStandIn(() => {}))
+  const silentServer = createStandIn(() => {})
+  const silentUrl = await listen(silentServer)
   const nodes = new Nodes(['http://127.0.0.1:1', silentUrl], { responseTimeoutMs: 1_000, deadlineMs: 0 })
 
   const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((thrown) => thrown)
   nodes.close()
+  silentServer.close()
 
   equal(
     listNodeProblems(error).map(({ url, kind }) => [url, kind]),
