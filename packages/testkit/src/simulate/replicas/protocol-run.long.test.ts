@@ -10,6 +10,9 @@ import { playProtocol, shrinkProtocol } from './protocol-run.ts'
 const seeds = 500
 const steps = 1500
 
+/** Number of further runs with a hasty operator, because other operators rarely recover at a bad moment. */
+const hastySeeds = 100
+
 /**
  * Kinds that never occur. Replicas never send a command that would be passed over (R10.5). The obstacle
  * `groups` occurs if a coordinator must choose between two groups (R5.26). In simulated runs, only wrongly
@@ -37,7 +40,7 @@ const rare: readonly ReplicaEventKind[] = [
   'process restarted, because it lists none of the voters',
 ]
 
-test(`${seeds} seeds reach every kind of event`, () => {
+test(`${seeds + hastySeeds} runs reach every kind of event`, () => {
   const events = new Statistics<ReplicaEventKind>(replicaEventKinds)
   let tunedRuns = 0
 
@@ -48,6 +51,17 @@ test(`${seeds} seeds reach every kind of event`, () => {
 
     events.add(played.events)
     if (played.events.of('replica tuned') > 0) tunedRuns += 1
+  }
+
+  for (let seed = 1; seed <= hastySeeds; seed++) {
+    const played = playProtocol({ seed, operator: 'hasty', changes: true })
+
+    assert.is(
+      played.violation,
+      undefined,
+      `npm run simulate -- --seed ${seed} --operator hasty --changes yes --trace`,
+    )
+    events.add(played.events)
   }
 
   const untried = events.listMissing().filter((kind) => !unreachable.includes(kind) && !rare.includes(kind))
