@@ -46,12 +46,15 @@ function hasRightFactor({ title, ours, peer, factor }: PrintedResult): boolean {
   return Math.abs(factor - exact) <= 0.501 * lastDigit
 }
 
-for (const path of ['README.md', guidePath, detailsPath]) {
+/** Guards against a check that passes only because it has parsed too few results. */
+const resultsMinByPage = { 'README.md': 10, [guidePath]: 10, [detailsPath]: 3 }
+
+for (const [path, resultsMin] of Object.entries(resultsMinByPage)) {
   test(`each factor in ${path} follows from the numbers in its row`, () => {
     const results = [...parseResults(read(path))]
     const wrong = results.filter((result) => !hasRightFactor(result))
 
-    ok(results.length > 0)
+    ok(results.length >= resultsMin)
     equal(wrong, [])
   })
 }
