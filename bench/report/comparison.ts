@@ -119,7 +119,7 @@ function formatLine(rows: RowsByName, result: string, columns: readonly SystemNa
     const row = rows.get(rowName(system, result))
     if (row === undefined) return ''
 
-    const hasFactor = etcd !== undefined && rows.has(ratioRowName(system, result, 'etcd'))
+    const hasFactor = etcd !== undefined && findFactor(rows, system, result) !== null
     return hasFactor ? formatWithFactor(row, etcd.value) : formatNumber(row.value)
   })
   if (cells.join('') === '') cells[0] = notMeasured
