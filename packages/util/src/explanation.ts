@@ -3,10 +3,10 @@
 
 /** Neither field has a final period. */
 export interface Explanation {
-  /** What is wrong. */
+  /** Description of the problem. */
   readonly message: string
 
-  /** What to do about it. */
+  /** Advice on how to fix the problem. */
   readonly hint: string
 }
 

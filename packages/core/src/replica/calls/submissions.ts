@@ -33,7 +33,7 @@ import {
 } from './call-options.ts'
 import { encodeSubmission } from './encode-submission.ts'
 
-/** What `submit` does when too many commands are open: wait for some to finish, or fail with `Overloaded`. */
+/** Decides whether `submit` waits or fails with `Overloaded` while too many commands are open. */
 export type Overload = 'wait' | 'reject'
 
 interface SubmissionsOptions {
