@@ -257,7 +257,8 @@ unlessSample(test)(
 
     await kill(3, 'SIGTERM')
     const recover = ['recover', '--storage', join(folder, '3'), '--unchecked', '--yes', '--json']
-    const { stdout } = await cluster.node(3).exec(process.execPath, [...quorate, ...recover])
+    const { code, stdout, stderr } = await cluster.node(3).exec(process.execPath, [...quorate, ...recover])
+    is(code, 0, stderr)
     equal(JSON.parse(stdout).voters.nodeids, [3])
 
     start(3)

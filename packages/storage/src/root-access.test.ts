@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { nobodyId } from '@quorate/test-support/switch-user'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
-import { throws } from 'uvu/assert'
-import { checkDirectoryForRoot } from './root-access.ts'
+import { is, throws } from 'uvu/assert'
+import { checkDirectoryForRoot, mapsOneOrdinaryUser } from './root-access.ts'
 
 const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log('The tests of checkDirectoryForRoot are skipped. They need root.')
@@ -39,6 +39,15 @@ rootTest('a sticky folder such as /tmp may be above the directory, but not be th
   checkWith('parent', 0o1777, 0, 0)
 
   throws(() => checkWith('parent/data', 0o1777, 0, 0), isBadOption)
+})
+
+test('root in a user namespace is exempt only if it stands for one ordinary user', () => {
+  is(mapsOneOrdinaryUser('         0       1000          1\n'), true)
+
+  is(mapsOneOrdinaryUser('         0          0 4294967295\n'), false, 'the host')
+  is(mapsOneOrdinaryUser('         0          0          1\n'), false, 'the real root')
+  is(mapsOneOrdinaryUser('         0     100000      65536\n'), false, 'a container with its own users')
+  is(mapsOneOrdinaryUser('0 1000 1\n1 100000 65536\n'), false, 'a rootless container with further users')
 })
 
 test.run()

@@ -8,6 +8,7 @@ import {
   existsSync,
   lstatSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   statSync,
 } from 'node:fs'
@@ -20,6 +21,9 @@ const rootGid = 0
 /** In a folder with this mode, such as /tmp, other users can add entries, but not replace root's. */
 const stickyBit = 0o1000
 
+/** Maps the user ids of this process's user namespace to those outside. See user_namespaces(7). */
+const uidMapPath = '/proc/self/uid_map'
+
 /**
  * If this process runs as root, checks that no other user can replace `path` or a folder above it, as far as
  * they exist.
@@ -28,7 +32,7 @@ const stickyBit = 0o1000
  * @throws {QuorateError} `BadOption` if another user owns one of them, or can write to it
  */
 export function checkPathForRoot(path: string, hint: string): void {
-  if (process.geteuid?.() !== rootUid) return
+  if (!isRoot()) return
 
   for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
     if (!existsSync(folder)) continue
@@ -47,9 +51,22 @@ export function checkPathForRoot(path: string, hint: string): void {
 export function checkDirectoryForRoot(path: string, hint: string): void {
   checkPathForRoot(path, hint)
 
-  const isRootInDirectory =
-    process.geteuid?.() === rootUid && existsSync(path) && statSync(path).isDirectory()
+  const isRootInDirectory = isRoot() && existsSync(path) && statSync(path).isDirectory()
   if (isRootInDirectory) checkContents(path, hint)
+}
+
+function isRoot(): boolean {
+  if (process.geteuid?.() !== rootUid) return false
+  return !existsSync(uidMapPath) || !mapsOneOrdinaryUser(readFileSync(uidMapPath, 'utf8'))
+}
+
+/**
+ * Recognizes the namespace of `unshare --map-root-user`, in which an ordinary user is called root but gains
+ * no access to any file. The real root's folders, such as /tmp, seem to belong to another user there.
+ */
+export function mapsOneOrdinaryUser(uidMap: string): boolean {
+  const [, outsideUid, count, ...furtherRanges] = uidMap.trim().split(/\s+/).map(Number)
+  return outsideUid !== rootUid && count === 1 && furtherRanges.length === 0
 }
 
 /** Checks each folder before it enters it, and follows no link. */
