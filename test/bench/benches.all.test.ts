@@ -7,7 +7,7 @@ import { benchNames, loadBench, type Row } from '../../scripts/bench/bench.ts'
 import { readThresholds } from '../../scripts/bench/thresholds.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing } from '../support/peers.ts'
-import { run } from '../support/tools.ts'
+import { run, tool } from '../support/tools.ts'
 
 const onDaemons = clusterTest('benchmarks on daemons')
 const withPeers = clusterTest('the comparisons', findMissing('etcd'))
@@ -20,10 +20,13 @@ function chooseSuite(name: string, needsCluster: boolean) {
 }
 
 for (const name of benchNames()) {
-  const { needsCluster = false, published } = await loadBench(name)
+  const { needsCluster = false, takesCommit = false, published } = await loadBench(name)
   const suite = chooseSuite(name, needsCluster)
 
   suite(`the "${name}" benchmark runs, and reports each result that is published or has a threshold`, async () => {
+    // Such a benchmark compares built packages, while all others can also run from the sources.
+    if (takesCommit) await run(tool('tsc'), ['-b', 'tsconfig.build.json'])
+
     const args = [...process.execArgv, 'scripts/bench.ts', name, '--smoke', '--json']
 
     const { rows } = JSON.parse(await run(process.execPath, args)) as { readonly rows: readonly Row[] }
