@@ -22,6 +22,12 @@ const test = hostSuite('links')
 /** The time that an operator needs to read the advice. */
 const reactionMs = 30_000
 
+/**
+ * For this time after a link has come up, knet multiplies its timeout (`KNET_LINK_PONG_TIMEOUT_BACKOFF`). If
+ * it breaks earlier, `status` may be unable to name it, as docs/operations/incidents.md explains.
+ */
+const knetBackoffMs = 10_000
+
 const readStatus = async (id: number): Promise<Status> =>
   JSON.parse((await host(id).exec('quorate status --json')).stdout)
 
@@ -41,6 +47,7 @@ async function waitForStanding(id: number, code: string): Promise<string> {
 
 /** Breaks the network between hosts 1 and 3, and follows the advice. `tool` starts Corosync again. */
 async function followAdvice(tool: string): Promise<void> {
+  await sleep(knetBackoffMs)
   await cluster.partition([[1, 2, 3]], [[1, 3]])
   const [first = '', second = '', third = ''] = await Promise.all(
     [1, 2, 3].map((id) => waitForStanding(id, 'ring-unstable')),
