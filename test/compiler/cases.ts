@@ -36,11 +36,14 @@ export interface Case {
   readonly name: string
   readonly code: string
 
-  /** A string that the first line of the only error must contain, or `null` if the code must compile. */
+  /** A string that the first line of the error must contain, or `null` if the code must compile. */
   readonly expectedError: string | null
 
   /** True if the message is the compiler's own comparison of two types, which may be long. */
   readonly mayBeLong?: boolean
+
+  /** True if the compiler adds its own error to ours, as it does for an option that is written out. */
+  readonly hasSecondError?: boolean
 }
 
 // ---- Inherited writers
@@ -196,8 +199,8 @@ const versionChangeCases: Case[] = [
     code: `const initial2 = () => ({ notes: ${changedTables['a new column']}, count: 0 })
       const reducers = withoutFields(['count'], next.reducers)
       defineMachine({ ...next, version: 2, initial: initial2, migrate: initial2, reducers })`,
-    expectedError: 'is not assignable',
-    mayBeLong: true,
+    expectedError: 'Written for another type of state.notes',
+    hasSecondError: true,
   },
   ...(['no index', 'an index of another type'] as const).map((change) => ({
     name: `a reducer is inherited, and its table has ${change}`,

@@ -37,11 +37,12 @@ test.before(() => {
 
 test.after(() => rmSync(folder, { recursive: true }))
 
-function findProblem({ expectedError, mayBeLong }: Case, messages: readonly string[]): string | null {
-  const [message, ...more] = messages
+function findProblem(testCase: Case, messages: readonly string[]): string | null {
+  const { expectedError, mayBeLong, hasSecondError } = testCase
+  const [message] = messages
   if (message === undefined) return expectedError === null ? null : 'compiles'
   if (expectedError === null) return 'does not compile'
-  if (more.length > 0) return 'has several errors'
+  if (messages.length !== (hasSecondError ? 2 : 1)) return `has ${messages.length} errors`
   if (!message.split('\n')[0]?.includes(expectedError)) {
     return `does not say "${expectedError}" in its first line`
   }
