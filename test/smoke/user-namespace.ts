@@ -36,9 +36,12 @@ unlessSample(test)(
 )
 
 unlessSample(test)(
-  'if user namespaces are allowed, daemons form an encrypted ring, and each node has its own host name',
+  'if user namespaces are allowed, daemons form an encrypted ring, and each node has its own host name and temporary files',
   async () => {
-    match(await startClusterAfter(limitUserNamespaces(10_000)), /^node2$/m)
+    const output = await startClusterAfter(limitUserNamespaces(10_000))
+
+    match(output, /^node2$/m)
+    match(output, /^Temporary files are on the node$/m)
   },
 )
 

@@ -49,6 +49,13 @@ const holderScript = `
   done`
 
 /**
+ * `$TMPDIR` in a user namespace, which must be one of the private directories. Tools such as tsx name their
+ * folder in /tmp after the user's id. That is 0 here, so they would collide with the real root and with every
+ * other user who runs a cluster.
+ */
+export const temporaryDirectory = '/run'
+
+/**
  * Options for `child_process.spawn`. The child always runs as the current user, who appears as root inside
  * the cluster.
  */
@@ -108,7 +115,10 @@ export class Namespace {
     if (this.#hasUserNamespace) flags.push(`--user=${directory}/user`, '--preserve-credentials')
 
     // Entering a mount namespace changes to its root directory, so the working directory has to be set again.
-    return ['nsenter', ...flags, 'env', `--chdir=${cwd}`, ...command]
+    const settings = [`--chdir=${cwd}`]
+    if (this.#hasUserNamespace) settings.push(`TMPDIR=${temporaryDirectory}`)
+
+    return ['nsenter', ...flags, 'env', ...settings, ...command]
   }
 
   /**

@@ -13,7 +13,7 @@ import {
   switchId,
 } from './corosync-files.ts'
 import { addMountPoints } from './mount-points.ts'
-import { Namespace } from './namespace.ts'
+import { Namespace, temporaryDirectory } from './namespace.ts'
 
 /** A tmpfs on the switch in which `addMountPoints` can work. */
 const scratchDirectory = '/dev/shm'
@@ -43,7 +43,7 @@ export class Network {
    * @throws {Error} if the kernel rejects a step. No namespace is left behind
    */
   static async create(ids: readonly number[]): Promise<Network> {
-    const switchNamespace = await Namespace.create('switch', [scratchDirectory])
+    const switchNamespace = await Namespace.create('switch', [scratchDirectory, temporaryDirectory])
     const nodes = new Map<number, Namespace>()
 
     try {
