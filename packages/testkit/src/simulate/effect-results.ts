@@ -4,7 +4,7 @@
 /** For each effect name, what is known about its attempts. */
 export type EffectResults = Readonly<Record<string, EffectResult>>
 
-interface EffectResult {
+export interface EffectResult {
   readonly hasSucceeded: boolean
 
   /** Why an attempt failed; `null` if none did. Attempts that were lost or stopped do not count. */
