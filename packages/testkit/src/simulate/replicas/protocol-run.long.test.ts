@@ -14,13 +14,12 @@ const steps = 1500
 const hastySeeds = 100
 
 /**
- * Kinds that never occur. Replicas never send a command that would be passed over (R10.5). The obstacle
- * `groups` occurs if a coordinator must choose between two groups (R5.26). In simulated runs, only wrongly
- * configured nodes (strangers) belong to a second group, which coordinators ignore (R5.25, R5.26). Only
- * a restore, which these runs lack, allows an epoch without a majority of intact logs (R5.20).
+ * Kinds that never occur. The obstacle `groups` occurs if a coordinator must choose between two groups
+ * (R5.26). In simulated runs, only wrongly configured nodes (strangers) belong to a second group, which
+ * coordinators ignore (R5.25, R5.26). Only a restore, which these runs lack, allows an epoch without a
+ * majority of intact logs (R5.20).
  */
 const unreachable: readonly ReplicaEventKind[] = [
-  'command passed over',
   'obstacle: groups',
   'installed with fewer than a majority of intact logs',
 ]
