@@ -4,6 +4,7 @@
 // fail on deliberately broken code. seeded-faults.ts and SECURITY.md refer to scenarios by title, so check
 // both when you rename one.
 
+import { expiryScenarios } from './expiry-scenarios.ts'
 import { failoverScenarios } from './failover-scenarios.ts'
 import { jobScenarios } from './job-scenarios.ts'
 import { loginScenarios } from './login-scenarios.ts'
@@ -21,6 +22,7 @@ export const scenarios: Scenarios = {
   ...watchScenarios,
   ...slownessScenarios,
   ...loginScenarios,
+  ...expiryScenarios,
   ...ownSessionScenarios,
   ...withdrawalScenarios,
   ...outageScenarios,

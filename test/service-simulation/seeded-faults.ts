@@ -39,6 +39,32 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
       },
     ],
   },
+  'expiry-interrupts-commands': {
+    fault: 'The expiry of a token interrupts every command, even a renewal.',
+    scenario: 'a session survives the expiry',
+    changes: [{ file: `${dispatch}/services.ts`, text: "end === 'revocation'", becomes: 'true' }],
+  },
+  'expiry-spares-long-polls': {
+    fault: 'A command keeps waiting after its token has expired.',
+    scenario: 'a command that waits is interrupted',
+    changes: [{ file: `${dispatch}/services.ts`, text: ' || operation.waits === true' }],
+  },
+  'revocation-spares-commands': {
+    fault: 'The queued commands of a revoked token are still submitted.',
+    scenario: 'revoking a token stops',
+    changes: [{ file: `${dispatch}/services.ts`, text: "end === 'revocation' || " }],
+  },
+  'takes-dropped-token-for-revoked': {
+    fault: 'A token counts as revoked when the group drops it after its expiry.',
+    scenario: 'a running command gets its response although the group drops',
+    changes: [
+      {
+        file: 'packages/server/src/access/admission.ts',
+        text: 'hasExpired(current ?? holder)',
+        becomes: 'current !== undefined && hasExpired(current)',
+      },
+    ],
+  },
   'reopens-session-after-close': {
     fault: 'A waiting call keeps trying to open a session after its lock client has closed.',
     scenario: 'a closed lock client',

@@ -7,7 +7,7 @@
 import { strict as assert } from 'node:assert'
 import { LockClient, type SessionOptions } from '@quorate/client'
 import { bothChannels, once, type Scenarios, scenario } from './scene.ts'
-import { holdLock, openSession } from './steps.ts'
+import { holdLock, openSession, slowDownDisks } from './steps.ts'
 
 export const sessionScenarios: Scenarios = {
   "a lock's lease counts from the renewal request rather than the late response": scenario(
@@ -72,6 +72,18 @@ export const sessionScenarios: Scenarios = {
       const nextSession = await openSession(scene)
       await cluster.stall(30_000)
       assert.match(nextSession.signal.reason.message, /its locks\. http:.*no response/)
+    },
+  ),
+
+  'a session that a slow group has lost does not blame its process alone': scenario(
+    bothChannels,
+    async (scene) => {
+      const locks = new LockClient({ ...scene.options, urls: scene.firstUrlOnly })
+      const session = await scene.act(() => locks.openSession({ ttlMs: 3_000, graceMs: 0 }))
+
+      slowDownDisks(scene)
+      await scene.cluster.until('the session ends', () => session.signal.aborted)
+      assert.match(session.signal.reason.message, /its locks\. No request has failed, so the nodes/)
     },
   ),
 

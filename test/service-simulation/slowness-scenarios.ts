@@ -7,13 +7,7 @@ import { createHash } from 'node:crypto'
 import { connect, LockClient } from '@quorate/client'
 import { bothChannels, once, playScene, type Scenarios, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
-
-/** Additional time that a commit takes in a slow group. */
-const commitDelayMs = 2_200
-
-function slowDownDisks({ cluster }: Scene, delayMs = commitDelayMs): void {
-  for (const nodeid of cluster.nodes) cluster.diskDelaysMs.set(nodeid, delayMs)
-}
+import { commitDelayMs, slowDownDisks } from './steps.ts'
 
 function slowDownLinks({ cluster }: Scene): void {
   // A commit takes two trips around the ring.

@@ -1,4 +1,4 @@
-// Setup steps that several groups of scenarios share. Each leaves the scene's client process with something
+// Setup steps that several groups of scenarios share. Most leave the scene's client process with something
 // that a fault could take away: a connection, a session, a lock, a watch or a running job.
 
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,6 +9,13 @@ export type HandlerStatus = 'running' | 'completed' | 'aborted'
 
 const handlerDurationMs = 60_000
 const handlerStartTimeoutMs = 10_000
+
+/** Additional time that a commit takes in a slow group. */
+export const commitDelayMs = 2_200
+
+export function slowDownDisks({ cluster }: Scene, delayMs = commitDelayMs): void {
+  for (const nodeid of cluster.nodes) cluster.diskDelaysMs.set(nodeid, delayMs)
+}
 
 /** Opens the client's connection by submitting one `give`, and returns the ledger's commands. */
 export async function openLedger(scene: Scene) {

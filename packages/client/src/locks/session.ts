@@ -61,10 +61,13 @@ const idReuseMsMax = 10_000
 
 /** Explains why a session's lease ended, which this process noticed `lateMs` after the fact. */
 function describeLoss(problems: string, lateMs: number): string {
+  const summary = 'No node has confirmed the session in time, so others may get its locks'
+
   // After a pause, any problems recorded for the nodes are either outdated or caused by the pause.
-  const isPaused = lateMs > pauseMsMin || problems === ''
-  const cause = isPaused ? 'This process was probably paused or overloaded' : problems
-  return `No node has confirmed the session in time, so others may get its locks. ${cause}`
+  if (lateMs > pauseMsMin) return `${summary}. This process was probably paused or overloaded`
+
+  if (problems !== '') return `${summary}. ${problems}`
+  return `${summary}. No request has failed, so the nodes, the network or this process were too slow`
 }
 
 /**

@@ -6,7 +6,7 @@
 // 3. a token or client certificate that the group issued;
 // 4. on an insecure node, the identity `anybody`.
 //
-// A response can stay open for a long time, so it is also aborted if its credential is revoked or expires.
+// A response can stay open for a long time, so the adapters also watch for the end of its credential.
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -17,7 +17,13 @@ import { RequestError } from '../errors.ts'
 import { nameAdmitted } from '../overload/clients.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Log } from '../overload/log-limits.ts'
-import { allPermissions, type Credential, hasExpired, type Identities } from './identities.ts'
+import {
+  allPermissions,
+  type Credential,
+  type CredentialEnd,
+  hasExpired,
+  type Identities,
+} from './identities.ts'
 import { claimDueBatches, reauthenticate, UserLogin } from './logins.ts'
 import { hashCertificate, hashToken, tokenPrefix } from './tokens.ts'
 import { findUser, type UserSource } from './users.ts'
@@ -79,17 +85,28 @@ export interface Admitted {
   checkAgain(): RequestError | undefined
 
   /**
-   * Calls `abort` if the credential is revoked or expires, and returns a function that stops watching. Absent
-   * if the identity does not depend on a credential.
+   * Calls `abort` as soon as the credential ends in one of these ways, and `graceMs` later if it ends in
+   * another. Returns a function that stops watching. Absent if the identity does not depend on a credential.
    */
-  watch?(abort: (denial: RequestError) => void): () => void
+  watch?(ends: readonly CredentialEnd[], abort: (denial: RequestError) => void): () => void
 }
 
 /** The `checkAgain` of an identity that does not depend on a credential. */
 const alwaysValid = (): undefined => undefined
 
+const userDenials: Record<CredentialEnd, string> = {
+  expiry: 'The token has expired',
+  revocation: 'The token was revoked, or its user has changed',
+}
+
 /** How often open responses are checked for expired credentials. */
 const expiryCheckMs = 500
+
+/**
+ * How long a call that is not aborted at once may outlast its credential. Without a limit, nothing could stop
+ * the commands that a thief has queued, because we cannot always tell that an expired token was revoked.
+ */
+const graceMs = 10_000
 
 /** The node that admits clients. */
 interface AdmissionHost {
@@ -111,9 +128,23 @@ interface AdmissionOptions {
   readonly log: Log
 }
 
-interface OpenResponse extends Pick<Admitted, 'checkAgain'> {
-  /** `undefined` for an identity of the group. */
-  readonly login: UserLogin | undefined
+/** Tells whether the credential of an admitted request is still valid. */
+interface Validity {
+  /** Returns how the credential has ended, or `undefined` while it is valid. */
+  findEnd(): CredentialEnd | undefined
+
+  /** Creates the rejection for a credential that has ended. */
+  deny(end: CredentialEnd): RequestError
+
+  /** Missing for an identity of the group. */
+  readonly login?: UserLogin
+}
+
+interface OpenResponse extends Validity {
+  readonly abortsOn: readonly CredentialEnd[]
+
+  /** Set once the credential has ended, on the clock of `performance.now()`. */
+  graceEndMs?: number
 }
 
 export class Admission {
@@ -121,10 +152,7 @@ export class Admission {
   readonly #node: AdmissionHost
   readonly #options: AdmissionOptions
 
-  /**
-   * Streams, long polls, and reads that are waiting for this node to catch up, keyed by the function that
-   * aborts them.
-   */
+  /** The watched responses, keyed by the function that aborts them. */
   readonly #openResponses = new TransientMap<(denial: RequestError) => void, OpenResponse>()
 
   constructor(node: AdmissionHost, options: AdmissionOptions) {
@@ -196,32 +224,48 @@ export class Admission {
     if (identity === null) return null
 
     const login = new UserLogin(token, identity)
-    const checkAgain = () => (login.problem === undefined ? undefined : unauthorized(login.problem))
-    return this.#withWatch({ identity, isDeliberate: true, checkAgain }, login)
+    return this.#withWatch(
+      { identity, isDeliberate: true },
+      { findEnd: () => login.end, deny: (end) => unauthorized(userDenials[end]), login },
+    )
   }
 
   /** Returns `null` unless the credential is valid for one of the group's identities. */
   #admitCredential(presented: PresentedCredential): Admitted | null {
     const node = this.#node
-    const identity = identify(node, presented)
-    if (identity === undefined) return null
+    const { kind, sha256 } = presented
+    const holder = node.identities.find(kind, sha256)
+    if (holder === undefined || hasExpired(holder)) return null
 
-    const checkAgain = (): RequestError | undefined => {
-      const isValid = identify(node, presented) !== undefined
-      return isValid ? undefined : explainDenial(node, presented, { isUpToDate: true })
+    const findEnd = (): CredentialEnd | undefined => {
+      const current = node.identities.find(kind, sha256)
+
+      // The group also drops credentials that have expired, which must not look like a revocation.
+      if (hasExpired(current ?? holder)) return 'expiry'
+      return current === undefined ? 'revocation' : undefined
     }
+
+    const identity = { name: holder.name, role: holder.role, prefixes: holder.prefixes, isProven: true }
 
     // A third-party page does not know the token, but a browser sends its client certificate automatically.
-    const isDeliberate = presented.kind === 'token'
-    return this.#withWatch({ identity, credential: presented.sha256, isDeliberate, checkAgain })
+    const isDeliberate = kind === 'token'
+    return this.#withWatch(
+      { identity, credential: sha256, isDeliberate },
+      { findEnd, deny: () => explainDenial(node, presented, { isUpToDate: true }) },
+    )
   }
 
-  #withWatch(admitted: Omit<Admitted, 'watch'>, login?: UserLogin): Admitted {
-    const watch: Admitted['watch'] = (abort) => {
-      this.#openResponses.set(abort, { checkAgain: admitted.checkAgain, login })
+  #withWatch(admitted: Omit<Admitted, 'checkAgain' | 'watch'>, validity: Validity): Admitted {
+    const checkAgain = (): RequestError | undefined => {
+      const end = validity.findEnd()
+      return end === undefined ? undefined : validity.deny(end)
+    }
+
+    const watch: Admitted['watch'] = (abortsOn, abort) => {
+      this.#openResponses.set(abort, { ...validity, abortsOn })
       return () => void this.#openResponses.delete(abort)
     }
-    return { ...admitted, watch }
+    return { ...admitted, checkAgain, watch }
   }
 
   #reauthenticateUsers(): void {
@@ -239,12 +283,17 @@ export class Admission {
   }
 
   #abortInvalid(): void {
-    for (const [abort, { checkAgain }] of this.#openResponses) {
-      const denial = checkAgain()
-      if (denial === undefined) continue
+    const nowMs = performance.now()
+
+    for (const [abort, response] of this.#openResponses) {
+      const end = response.findEnd()
+      if (end === undefined) continue
+
+      response.graceEndMs ??= nowMs + graceMs
+      if (!response.abortsOn.includes(end) && nowMs < response.graceEndMs) continue
 
       this.#openResponses.delete(abort)
-      abort(denial)
+      abort(response.deny(end))
     }
   }
 }
@@ -290,17 +339,6 @@ function readCertificate(socket: Socket): PresentedCredential | null {
     : null
   certificateCache.set(socket, presented)
   return presented
-}
-
-/** Returns `undefined` unless the credential is valid, as far as this replica knows. */
-function identify(
-  { identities }: AdmissionHost,
-  { kind, sha256 }: PresentedCredential,
-): Identity | undefined {
-  const holder = identities.find(kind, sha256)
-  if (holder === undefined || hasExpired(holder)) return undefined
-
-  return { name: holder.name, role: holder.role, prefixes: holder.prefixes, isProven: true }
 }
 
 /** Returns whether the replica must catch up with the group before it can decide on a credential. */

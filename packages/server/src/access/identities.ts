@@ -38,6 +38,11 @@ export function hasExpired({ expiresAtMs }: Pick<Credential, 'expiresAtMs'>): bo
   return expiresAtMs !== null && expiresAtMs <= Date.now()
 }
 
+/** The ways in which a token or certificate can stop being valid. */
+export const credentialEnds = ['expiry', 'revocation'] as const
+
+export type CredentialEnd = (typeof credentialEnds)[number]
+
 export class Identities {
   readonly #replica: Replica
   readonly #deadlineMs: () => number

@@ -2,6 +2,7 @@
 // service whether the token behind it is still valid.
 
 import { isDeepStrictEqual } from 'node:util'
+import type { CredentialEnd } from './identities.ts'
 import { authenticateUser, callerOf, type UserIdentity } from './users.ts'
 
 const recheckIntervalMs = 10_000
@@ -23,12 +24,11 @@ export class UserLogin {
     this.#expiresAtMs = identity.user.expiresAtMs
   }
 
-  /** The reason why the call must not continue; `undefined` while it may. */
-  get problem(): string | undefined {
-    if (this.#isOutdated) return 'The token was revoked, or its user has changed'
-
-    const hasExpired = this.#expiresAtMs !== undefined && this.#expiresAtMs <= Date.now()
-    return hasExpired ? 'The token has expired' : undefined
+  /** How the token has ended; `undefined` while it is valid. A change of its user counts as a revocation. */
+  get end(): CredentialEnd | undefined {
+    // This comes first, because `authenticate` rejects an expired token just like a revoked one.
+    if (this.#expiresAtMs !== undefined && this.#expiresAtMs <= Date.now()) return 'expiry'
+    return this.#isOutdated ? 'revocation' : undefined
   }
 
   /** Applies a newer result of `authenticate`. Once a login is outdated, it never becomes valid again. */

@@ -3,6 +3,7 @@
 // goes to the version that the group is running.
 
 import { QuorateError, type Replica } from '@quorate/core'
+import { type CredentialEnd, credentialEnds } from '../access/identities.ts'
 import { identityRoles, type Rule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { RequestError } from '../errors.ts'
@@ -52,6 +53,9 @@ export interface Target<Owner = OpenService> {
   /** True if the operation is a long poll in some version. */
   readonly waits: boolean
 
+  /** The ends of the caller's credential that interrupt a running call at once (C1.9). */
+  readonly interruptedBy: readonly CredentialEnd[]
+
   /** False if some version takes no input. */
   readonly needsInput: boolean
 
@@ -91,9 +95,16 @@ function createTarget<Owner extends Mount>(service: Owner, key: string): Target<
     rule: { role: lowestRole ?? null, prefixes: isScoped ? 'scoped' : 'unrestricted' },
     audit: operations.map(auditRuleOf).find((rule) => rule !== null) ?? null,
     waits: operations.some((operation) => operation.kind !== 'watches' && operation.waits),
+    interruptedBy: credentialEnds.filter((end) => operations.some((operation) => interrupts(end, operation))),
     needsInput: operations.every(({ input }) => input !== null),
     inputBytesMax: Math.max(...operations.map(({ inputBytesMax }) => inputBytesMax ?? bodyBytesMax)),
   }
+}
+
+/** Returns whether a running call stops as soon as its credential ends in this way (C1.9). */
+function interrupts(end: CredentialEnd, operation: AnyOperation): boolean {
+  if (operation.survivesCredential) return false
+  return end === 'revocation' || operation.kind !== 'commands' || operation.waits === true
 }
 
 /**

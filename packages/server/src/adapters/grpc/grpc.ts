@@ -10,6 +10,7 @@ import type { Socket } from 'node:net'
 import { TransientMap } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
 import { type Admission, anonymous, readToken } from '../../access/admission.ts'
+import { credentialEnds } from '../../access/identities.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import type { CallMemory } from '../../overload/call-memory.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
@@ -258,7 +259,7 @@ export class GrpcServer {
     const { identity, watch } = await admission.admit(socket, findToken(headers), mayChange)
     const onCredentialLost = (error: Error): void =>
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
-    if (watch !== undefined) exchange.onDispose(watch(onCredentialLost))
+    if (watch !== undefined) exchange.onDispose(watch(credentialEnds, onCredentialLost))
 
     connection.unauthenticatedCalls = 0
     connection.paced.client = nameAdmitted(identity, address)

@@ -11,6 +11,7 @@ import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Admission, Admitted } from '../../access/admission.ts'
 import { findAddress, readToken } from '../../access/admission.ts'
+import { credentialEnds } from '../../access/identities.ts'
 import type { PrefixRule } from '../../access/prefixes.ts'
 import { Scope } from '../../access/prefixes.ts'
 import type { Role, Rule } from '../../access/rules.ts'
@@ -49,9 +50,6 @@ declare module 'fastify' {
 
     /** True if the route changes nothing, whatever its method is. */
     isSafe?: boolean
-
-    /** See `BuiltInOptions`. */
-    survivesCredential?: boolean | undefined
 
     /** Returns the services whose users may call the route. Default: none. */
     findUserSources?: () => readonly UserSource[]
@@ -101,13 +99,7 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   })
 
   app.addHook('onRequest', (request, { raw: response }, done) => {
-    const {
-      role = 'operator',
-      prefixes,
-      isSafe,
-      survivesCredential,
-      findUserSources,
-    } = request.routeOptions.config
+    const { role = 'operator', prefixes, isSafe, findUserSources } = request.routeOptions.config
     if (role === null || request.is404) return done()
 
     const { socket, headers, method } = request
@@ -115,7 +107,7 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     admission
       .admit(socket, readToken(headers.authorization), mayChange, findUserSources)
       .then((admitted) => {
-        if (!survivesCredential && !socket.destroyed) watchCredential(request, response, admitted)
+        if (!socket.destroyed) watchCredential(request, response, admitted)
 
         // Without a deliberately sent credential, a foreign page may be acting through the user's browser.
         const denial = admitted.isDeliberate ? null : findForeignPageDenial(request.raw, names)
@@ -134,12 +126,15 @@ function listHooks<Hook>(hooks: Hook | Hook[] | undefined): Hook[] {
   return [hooks ?? []].flat() as Hook[]
 }
 
-/** Interrupts the response if its credential is revoked or expires. */
+/** Interrupts the response if its credential ends (C1.9 of docs/internals/calls.md). */
 function watchCredential(request: FastifyRequest, response: ServerResponse, { watch }: Admitted): void {
   if (watch === undefined) return
 
+  // The node cannot tell whether a hand-written route waits or streams.
+  const ends = request.routeOptions.config.target?.interruptedBy ?? credentialEnds
+
   const { socket } = request
-  const stopWatching = watch(() => interrupt(request.eventStream, () => response.destroy()))
+  const stopWatching = watch(ends, () => interrupt(request.eventStream, () => response.destroy()))
   response.once('close', stopWatching)
   if (response.socket !== null) return
 

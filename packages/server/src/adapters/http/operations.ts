@@ -25,7 +25,7 @@ export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
 }
 
 function addTargetRoutes(app: Routes, dispatcher: Dispatcher, target: Target): void {
-  const { kind, survivesCredential } = target.newest
+  const { kind } = target.newest
   const isSafe = kind !== 'commands'
   const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(target.waits && hold.shape) })
   const findUserSources = () => dispatcher.findUserSources(target)
@@ -42,7 +42,6 @@ function addTargetRoutes(app: Routes, dispatcher: Dispatcher, target: Target): v
         target,
         dispatchedAudit: target.audit,
         isSafe,
-        survivesCredential,
         findUserSources,
       },
       handler: (_, reply) => respond(dispatcher, target, reply),
