@@ -88,7 +88,7 @@ export interface Admitted {
    * Calls `abort` as soon as the credential ends in one of these ways, and `graceMs` later if it ends in
    * another. Returns a function that stops watching. Absent if the identity does not depend on a credential.
    */
-  watch?(ends: readonly CredentialEnd[], abort: (denial: RequestError) => void): () => void
+  watch?(abortsOn: readonly CredentialEnd[], abort: (denial: RequestError) => void): () => void
 }
 
 /** The `checkAgain` of an identity that does not depend on a credential. */
@@ -103,8 +103,8 @@ const userDenials: Record<CredentialEnd, string> = {
 const expiryCheckMs = 500
 
 /**
- * How long a call that is not aborted at once may outlast its credential. Without a limit, nothing could stop
- * the commands that a thief has queued, because we cannot always tell that an expired token was revoked.
+ * How long a call may continue after an end of its credential that does not abort it immediately. We cannot
+ * always tell that an expired token was revoked, so only this limit stops a thief's queued commands.
  */
 const graceMs = 10_000
 

@@ -53,7 +53,7 @@ export interface Target<Owner = OpenService> {
   /** True if the operation is a long poll in some version. */
   readonly waits: boolean
 
-  /** The ends of the caller's credential that interrupt a running call at once (C1.9). */
+  /** The ends of the caller's credential that interrupt a running call immediately (C1.9). */
   readonly interruptedBy: readonly CredentialEnd[]
 
   /** False if some version takes no input. */

@@ -74,7 +74,7 @@ export interface BuiltInOptions {
   /** True if the users of all services on the node may call it. */
   readonly admitsAllUsers?: boolean
 
-  /** True if the response is sent even if the call has revoked its own credential. */
+  /** True if the call gets 10 s to respond even if it has revoked its own credential (C1.9). */
   readonly survivesCredential?: boolean
 
   /** True if a watch continues while the node has no majority. */
