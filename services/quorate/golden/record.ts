@@ -71,7 +71,7 @@ function archiveDataDirectories(dataDirectories: string, archiveFile: string): v
 
 async function record(target: string): Promise<void> {
   if (existsSync(target)) {
-    throw new UsageError(`${target} exists. If this version is not released yet, remove the folder first.`)
+    throw new UsageError(`${target} exists, and golden files are never recorded again.`)
   }
 
   const dataDirectories = temporaryFolder('golden')

@@ -23,7 +23,7 @@ test("installing the package warns that the service gains root's file access", a
   const printed: string[] = []
   for (const target of hosts) {
     printed.push(
-      await target.run(`apt install ./quorate_0.1.0_amd64.deb 2>&1
+      await target.run(`apt install ./quorate_0.2.0_amd64.deb 2>&1
         echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
     )
   }

@@ -97,7 +97,7 @@ test('section 2 has at most five commands', () => {
 test('deploy.md opens the hosts to the network, and upgrades them', async () => {
   await runPage(deployPage.slice(opening))
   is(await greeting(3), 'hello')
-  match(await host(1).run('quorate members'), /^3 .* ready .* 0\.2\.0 /m)
+  match(await host(1).run('quorate members'), /^3 .* ready .* 0\.3\.0 /m)
 })
 
 test('an upgrade lets a running job finish, and the drain timeout can be raised', async () => {
@@ -107,7 +107,7 @@ test('an upgrade lets a running job finish, and the drain timeout can be raised'
   await waitUntil(async () => `${await runs()}` === 'running,running,running', 'three runs')
 
   await Promise.all([
-    host(3).run('apt install --reinstall ./quorate_0.2.0_amd64.deb'),
+    host(3).run('apt install --reinstall ./quorate_0.3.0_amd64.deb'),
     runCase('drain-timeout'),
   ])
   await waitUntil(async () => !(await runs()).includes('running'), 'ended runs')

@@ -17,7 +17,7 @@ test('removing the package keeps the data, and purging it leaves nothing', async
 
 test('a host with a running cluster needs nothing but the package', async () => {
   await host(3).run('systemctl restart corosync')
-  await host(3).run('apt install ./quorate_0.2.0_amd64.deb')
+  await host(3).run('apt install ./quorate_0.3.0_amd64.deb')
 
   is(await host(3).run('systemctl is-active quorate'), 'active\n')
 })

@@ -21,7 +21,7 @@ import {
 
 const test = hostSuite('policy')
 
-const install = (id: number): Promise<string> => host(id).run('apt install ./quorate_0.1.0_amd64.deb 2>&1')
+const install = (id: number): Promise<string> => host(id).run('apt install ./quorate_0.2.0_amd64.deb 2>&1')
 const status = async (id: number): Promise<string> => (await host(id).exec('quorate status')).stdout
 const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
 

@@ -42,7 +42,7 @@ export function sharedPackage(): Promise<string> {
   return buildOnce('package', buildDeb)
 }
 
-/** Returns the path of the same package as version 0.2.0, for upgrade tests. */
+/** Returns the path of the same package as version 0.3.0, for upgrade tests. */
 export function sharedNextPackage(): Promise<string> {
   return buildOnce('next-package', async (folder) => {
     const unpacked = temporaryFolder('next')
@@ -50,10 +50,10 @@ export function sharedNextPackage(): Promise<string> {
 
     for (const file of ['DEBIAN/control', 'usr/lib/quorate/package.json']) {
       const path = join(unpacked, file)
-      writeFileSync(path, readFileSync(path, 'utf8').replace('0.1.0', '0.2.0'))
+      writeFileSync(path, readFileSync(path, 'utf8').replace('0.2.0', '0.3.0'))
     }
 
-    const deb = join(folder, 'quorate_0.2.0_amd64.deb')
+    const deb = join(folder, 'quorate_0.3.0_amd64.deb')
     await run('dpkg-deb', ['-Znone', '--build', unpacked, deb])
     return deb
   })
