@@ -5,9 +5,10 @@
 // - backup: a backup of their group
 // - exchange.jsonl: the events that a learner received from them
 // - states.json: the log index and state digest that each of these must produce
+// - replica/: the data of a bare replica (replica/record.ts)
+// - SHA256SUMS: the checksums that freeze these files (files.ts)
 
-import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stateAtEnd } from '@quorate/core/internal/tools'
@@ -20,7 +21,9 @@ import { service } from '../src/serve.ts'
 import { version } from '../src/version.ts'
 import { exerciseServices, findUnrecorded } from './activity.ts'
 import { recordLearner } from './exchange.ts'
+import { archiveDataDirectories, freeze } from './files.ts'
 import { learnerNodeid, openGroup, summarize, summarizeStorage, token, voters } from './group.ts'
+import { recordReplica } from './replica/record.ts'
 
 /** Exercises all services before and after a learner joins. Returns the learner's events and final state. */
 async function runGroup(dataDirectories: string, backupFile: string) {
@@ -62,13 +65,6 @@ async function checkComplete(dataDirectories: string, backupFile: string): Promi
   if (unrecorded.length > 0) throw new Error(`Extend golden/activity.ts to cover: ${unrecorded.join(', ')}`)
 }
 
-/** Compresses the data directories, whose log segments are 4 MiB of mostly zeros. */
-function archiveDataDirectories(dataDirectories: string, archiveFile: string): void {
-  const folders = voters.map((nodeid) => `${nodeid}/storage`)
-  const anonymousOwner = ['--owner=0', '--group=0', '--numeric-owner']
-  execFileSync('tar', ['-czf', archiveFile, ...anonymousOwner, '-C', dataDirectories, ...folders])
-}
-
 async function record(target: string): Promise<void> {
   if (existsSync(target)) {
     throw new UsageError(`${target} exists, and golden files are never recorded again.`)
@@ -79,20 +75,28 @@ async function record(target: string): Promise<void> {
   const { lines, exchange } = await runGroup(dataDirectories, backupFile)
   await checkComplete(dataDirectories, backupFile)
 
-  cpSync(backupFile, join(target, 'backup'))
-  writeFileSync(join(target, 'exchange.jsonl'), `${lines.join('\n')}\n`)
-  archiveDataDirectories(dataDirectories, join(target, 'storages.tar.gz'))
+  // The target appears only once everything has succeeded.
+  const staging = temporaryFolder('golden')
+  cpSync(backupFile, join(staging, 'backup'))
+  writeFileSync(join(staging, 'exchange.jsonl'), `${lines.join('\n')}\n`)
+  archiveDataDirectories(dataDirectories, voters, join(staging, 'storages.tar.gz'))
 
   const { stored, close } = await openBackup(backupFile)
   const storage = await summarizeStorage(dataDirectories)
   const backup = await summarize(stored).finally(close)
-  writeFileSync(join(target, 'states.json'), `${JSON.stringify({ storage, backup, exchange }, null, 2)}\n`)
+  writeFileSync(join(staging, 'states.json'), `${JSON.stringify({ storage, backup, exchange }, null, 2)}\n`)
+
+  await recordReplica(join(staging, 'replica'))
+  freeze(staging)
+
+  mkdirSync(target)
+  cpSync(staging, target, { recursive: true })
   console.log(target)
 }
 
 const cli = createCli(
   'npm run golden --',
-  'Records the data directories, a backup and the messages of a group of this version. Later versions must open them.',
+  'Records the data directories, a backup and the messages of a group of this version, and the data of a bare replica. Later versions must open them.',
 ).action(() => record(fileURLToPath(new URL(version, import.meta.url))))
 
 await main(cli)
