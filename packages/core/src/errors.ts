@@ -50,6 +50,8 @@ export type QuorateErrorCode =
   | 'Unserializable'
   /** Encoded data is damaged, or was written by other software. */
   | 'Malformed'
+  /** Stored data is intact, but another build wrote it in a format that this one cannot read. Keep the data. */
+  | 'UnknownFormat'
   /** The reducer threw an error other than a `Rejection`: see `cause`. The command changed nothing. */
   | 'CommandFailed'
   /**
@@ -153,6 +155,26 @@ recognizeCopies(Rejection, 'Rejection')
 export function badOption(message: string): never {
   throw new QuorateError('BadOption', message)
 }
+
+/** What to do with data that is intact, but that this build cannot use. It never leads to an empty group. */
+export const keepDataAdvice = 'Nothing in it was changed. Keep it, and open it with the build that wrote it'
+
+/**
+ * Creates the error for stored data whose checksums are right, but whose format is unknown.
+ *
+ * @param subject the start of the message, such as 'The stored log'
+ * @param part what cannot be read, such as 'its record'
+ */
+export function otherBuildError(subject: string, part: string, cause?: unknown): QuorateError {
+  const problem = `${subject} is intact, but another build of Quorate wrote it, and this one cannot read ${part}`
+  return new QuorateError('UnknownFormat', `${problem}. ${keepDataAdvice}`, { cause })
+}
+
+/** What to do with a damaged data directory. Every node may get this advice, so it has to be safe on all. */
+export const damageAdvice: string =
+  'If another voter still has its data and starts without an error, move this directory away, keep it, and ' +
+  'open the replica with an empty one, so that it fetches the state. ' +
+  'Otherwise, restore a backup, because empty directories would start an empty group'
 
 /**
  * Runs a callback without letting it interrupt the caller. Anything it throws becomes an uncaught exception.

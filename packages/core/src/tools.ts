@@ -1,5 +1,6 @@
 // Exports for tools that work with stored data: inspect it, back it up, or start a new group from it.
 
+export { damageAdvice, otherBuildError } from './errors.ts'
 export { asBrief, asJson, asText } from './machine/data/show-values.ts'
 export { type Command, commandsOf } from './machine/run/commands.ts'
 export { listIndexes } from './machine/tables/table.ts'

@@ -1,11 +1,23 @@
-// Storage errors. Low-level code throws the three internal error classes, which only describe the problem.
+// Storage errors. Low-level code throws the internal error classes, which only describe the problem.
 // Before such an error leaves the package, one of the functions below wraps it in a `QuorateError` that also
 // names the data directory and tells the operator what to do.
 
 import { QuorateError } from '@quorate/core'
+import { damageAdvice, otherBuildError } from '@quorate/core/internal/tools'
 
 /** A file is missing, or does not contain what was written to it. */
 export class DamageError extends Error {}
+
+/** A part of the data has the right checksum, but a format that this build does not know. */
+export class OtherBuildError extends Error {
+  /** Names the part, such as "its record". */
+  readonly part: string
+
+  constructor(part: string) {
+    super(`another build of Quorate wrote it, and this one cannot read ${part}`)
+    this.part = part
+  }
+}
 
 /** The data directory was deleted, moved or replaced while it was open. */
 export class DirectoryGoneError extends Error {}
@@ -29,6 +41,7 @@ export function writeFailedError(path: string, cause: Error): QuorateError {
 export function openFailedError(path: string, cause: Error): QuorateError {
   if (cause instanceof QuorateError) return cause
   if (cause instanceof DamageError) return damagedStorageError(path, cause)
+  if (cause instanceof OtherBuildError) return otherBuildError(`The storage in ${path}`, cause.part)
 
   const { problem, hint } = diagnose(cause)
   const message = `The storage in ${path} cannot be opened: ${problem}; ${hint}`
@@ -40,12 +53,8 @@ export function damagedStorageError(path: string, cause: DamageError): QuorateEr
   return new QuorateError(
     'Malformed',
     `The storage in ${path} is damaged: ${cause.message}. Nothing in it was changed. ` +
-      "Look for the cause (the kernel's log, the disk's own tests). " +
-      'Then move the directory away, and keep it. ' +
-      'If this is the only voter, restore a backup, because an empty directory would start an empty group. ' +
-      'Otherwise, open the replica with an empty directory. ' +
-      'The replica fetches its state from the others, as long as a majority of the voters still has it. ' +
-      'With the policy votequorum, the others lack whatever this replica has confirmed alone',
+      `Look for the cause (the kernel's log, the disk's own tests). ${damageAdvice}. ` +
+      'With the policy votequorum, the other voters lack whatever this replica has confirmed alone',
     { cause },
   )
 }
@@ -86,7 +95,7 @@ function diagnose(cause: NodeJS.ErrnoException): Diagnosis {
   if (cause instanceof DirectoryGoneError) {
     const hint =
       'Move the original directory back. If it is gone, give the replica an empty one ' +
-      '(never do this for several replicas at the same time)'
+      '(only while another voter has its data, and never for several replicas at the same time)'
     return { problem: message, hint }
   }
 

@@ -49,6 +49,7 @@ const diskBytesMin = 16 * 1024 * 1024
  * @throws {QuorateError} with one of these codes:
  * - `BadOption` if an option is invalid, or the directory is unusable or in use by another process
  * - `VersionTooNew` if the storage has a newer format
+ * - `UnknownFormat` if it is intact, but this build cannot read it
  * - `Malformed` if it is damaged
  * - `StorageFailed` if it cannot be created or read
  */

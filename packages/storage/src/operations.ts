@@ -7,7 +7,7 @@
 
 import type { Chain, Entry, EntryBody, Position, StorageOwner } from '@quorate/core/ports'
 import { storedBody } from '@quorate/core/ports'
-import { DamageError } from './errors.ts'
+import { OtherBuildError } from './errors.ts'
 
 /** A reference to a snapshot's file, along with the log position at which the snapshot was taken. */
 export interface SnapshotFile extends Position {
@@ -98,7 +98,7 @@ function writeHeader(bytes: Buffer, kind: DiskOperation['kind'], bodyLength: num
 /**
  * Yields the operations of a batch. Entries and records point into `batch`, which must not change afterwards.
  *
- * @throws {DamageError} if an operation is of an unknown kind
+ * @throws {OtherBuildError} if an operation is of an unknown kind
  */
 export function* decodeOperations(batch: Buffer): Generator<DiskOperation> {
   let offset = 0
@@ -109,9 +109,7 @@ export function* decodeOperations(batch: Buffer): Generator<DiskOperation> {
     const bodyEnd = bodyStart + batch.readUInt32BE(offset + kindBytes)
 
     const kind = kinds[kindIndex]
-    if (kind === undefined) {
-      throw new DamageError(`a batch has an operation of kind ${kindIndex}, which does not exist`)
-    }
+    if (kind === undefined) throw new OtherBuildError(`its operation of kind ${kindIndex}`)
 
     yield decodeOperation(kind, batch, bodyStart, bodyEnd)
     offset = bodyEnd
@@ -153,7 +151,7 @@ class LazyEntry implements Entry {
     return new Uint8Array(buffer, byteOffset + payloadStart, this.#end - payloadStart)
   }
 
-  /** @throws {QuorateError} `Malformed` if the payload cannot be decoded */
+  /** @throws {QuorateError} `UnknownFormat` if the payload cannot be decoded */
   get body(): EntryBody {
     return storedBody(this.payload)
   }

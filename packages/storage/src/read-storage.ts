@@ -41,6 +41,7 @@ const noLock: DirectoryLock = { release: async () => {} }
  * - `BadOption` if the storage is missing, contains a symbolic link, is not accessible to this user, or is in
  *   use by another process
  * - `VersionTooNew` if it has a newer format
+ * - `UnknownFormat` if it is intact, but this build cannot read it
  * - `Malformed` if it is damaged
  * - `StorageFailed` if it cannot be read
  */

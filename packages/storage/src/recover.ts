@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Entry, Stored } from '@quorate/core/ports'
 import { chainAfter, decodeRecord } from '@quorate/core/ports'
 import { Contents } from './contents.ts'
-import { DamageError, openFailedError } from './errors.ts'
+import { DamageError, OtherBuildError, openFailedError } from './errors.ts'
 import { parseFileNumbers, segmentName, snapshotName, storageFolder } from './format.ts'
 import { IndexedValues } from './indexed-values.ts'
 import { type Archive, decodeOperations, type Head, type SnapshotFile } from './operations.ts'
@@ -99,14 +99,15 @@ export async function readArchives(path: string, archives: readonly Archive[]): 
 /**
  * Converts recovered contents into the result of `Storage.load`.
  *
- * @throws {DamageError} if the record cannot be decoded, or the snapshot is missing or has the wrong size
+ * @throws {OtherBuildError} if the record cannot be decoded
+ * @throws {DamageError} if the snapshot is missing or has the wrong size
  */
 export function toStored(path: string, { contents, entries }: Recovered): Stored | null {
   const { owner, start, snapshot } = contents.head
   if (owner === null || contents.record === null) return null
 
   const record = decodeRecord(contents.record)
-  if (record === undefined) throw new DamageError('its record cannot be decoded')
+  if (record === undefined) throw new OtherBuildError('its record')
 
   if (snapshot !== null) checkSnapshotSize(path, snapshot)
   return { owner, record, start, entries, snapshot: snapshot && toStoredSnapshot(path, snapshot) }

@@ -1,7 +1,7 @@
 // This version must understand what each release has stored and sent (docs/operations/compatibility.md).
 
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { restore } from '@quorate/storage'
@@ -13,7 +13,10 @@ import { playToLearner } from './exchange.ts'
 import { openGroup, summarizeStorage } from './group.ts'
 
 const golden = fileURLToPath(new URL('.', import.meta.url))
-const releases = readdirSync(golden).filter((name) => /^\d/.test(name))
+
+/** A folder is named after its release or, if there was none, after the commit that wrote it. */
+const formats = readdirSync(golden).filter((name) => existsSync(join(golden, name, 'states.json')))
+const releases = formats.filter((name) => name.includes('.'))
 const toMinorVersion = (release: string): string => release.split('.', 2).join('.')
 const minors = [...new Set(releases.map(toMinorVersion))].sort(
   new Intl.Collator('en', { numeric: true }).compare,
@@ -38,7 +41,7 @@ async function checkServices(dataRoot: string): Promise<void> {
   ok((await session.acquire('later')).token > Number(values['token']))
 }
 
-for (const release of releases) {
+for (const release of formats) {
   const folder = join(golden, release)
   const states = JSON.parse(readFileSync(join(folder, 'states.json'), 'utf8'))
 
@@ -49,6 +52,10 @@ for (const release of releases) {
 
     equal(await summarizeStorage(dataRoot), states.storage)
     await checkServices(dataRoot)
+
+    // The log now has entries of both builds.
+    await using restarted = await openGroup(dataRoot)
+    equal((await restarted.store.get('text'))?.value, 'later')
   })
 
   test(`a new group starts from the backup of ${release}`, async () => {
@@ -62,7 +69,7 @@ for (const release of releases) {
   })
 
   // A group may mix a release only with the previous minor release.
-  if (minors.indexOf(toMinorVersion(release)) < minors.length - 2) continue
+  if (!minors.slice(-2).includes(toMinorVersion(release))) continue
 
   test(`a learner catches up with a group of ${release}, and follows it`, async () => {
     const lines = readFileSync(join(folder, 'exchange.jsonl'), 'utf8').trim().split('\n')

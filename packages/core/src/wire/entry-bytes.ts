@@ -3,11 +3,12 @@
 // Every version must produce exactly the same bytes (R4.4), because each replica encodes the VIEW entries
 // itself and hashes all payloads into the log's chain. Never change a format here; add a new entry type.
 
-import { QuorateError } from '../errors.ts'
+import { otherBuildError } from '../errors.ts'
 import type { Chain, ClockBody, CommandsBody, Entry, EntryBody, TickBody, ViewBody } from '../model/entry.ts'
 import { type Codec, constant, flag, integer, struct, uint32 } from './codec.ts'
 import * as field from './fields.ts'
 import { pack, unpack } from './msgpack.ts'
+import { viewGroup } from './prerelease-bytes.ts'
 
 /** The first field of every payload. */
 const typeCodes = { view: 1, commands: 2, tick: 3, clock: 4 } as const
@@ -15,7 +16,7 @@ const typeCodes = { view: 1, commands: 2, tick: 3, clock: 4 } as const
 const view: Codec<ViewBody> = struct({
   type: constant('view', typeCodes.view),
   ballot: field.ballot,
-  group: field.group,
+  group: viewGroup,
   voters: field.voters,
   participants: field.participants,
   members: field.viewMembers,
@@ -99,7 +100,7 @@ export class StoredEntry implements Entry {
     this.chain = chain
   }
 
-  /** @throws {QuorateError} `Malformed` if the payload cannot be decoded */
+  /** @throws {QuorateError} `UnknownFormat` if the payload cannot be decoded */
   get body(): EntryBody {
     return storedBody(this.payload)
   }
@@ -108,14 +109,11 @@ export class StoredEntry implements Entry {
 /**
  * Decodes a payload that was loaded from storage.
  *
- * @throws {QuorateError} `Malformed` if `payload` cannot be decoded
+ * @throws {QuorateError} `UnknownFormat` if `payload` cannot be decoded
  */
 export function storedBody(payload: Uint8Array): EntryBody {
   const body = decodeBody(payload)
   if (body !== undefined) return body
 
-  throw new QuorateError(
-    'Malformed',
-    'The stored log contains an entry that this build cannot read. Start the version of @quorate/core that wrote it.',
-  )
+  throw otherBuildError('The stored log', 'one of its entries')
 }

@@ -14,6 +14,7 @@ import {
   type Stored,
   StoredEntry,
 } from '@quorate/core/ports'
+import { OtherBuildError } from '../errors.ts'
 import { InvalidBackupError } from './errors.ts'
 import { FileCursor } from './file-cursor.ts'
 import { type BackupHeader, digestBytes, frameKinds, preamble } from './format.ts'
@@ -22,7 +23,8 @@ import { type BackupHeader, digestBytes, frameKinds, preamble } from './format.t
  * Decodes a backup whose digest has been verified. The snapshot is read on demand, so `handle` must stay open
  * for as long as its chunks are needed.
  *
- * @throws {InvalidBackupError} if the record or an entry is malformed, or the log contradicts the header
+ * @throws {OtherBuildError} if a frame, the record or an entry has an unknown format
+ * @throws {InvalidBackupError} if the log contradicts the header
  */
 export async function decodeBackup(handle: FileHandle, size: number): Promise<Stored> {
   const digestStart = size - digestBytes
@@ -33,7 +35,7 @@ export async function decodeBackup(handle: FileHandle, size: number): Promise<St
   const { owner, start } = header
 
   const record = decodeRecord(await readFrame(cursor, frameKinds.record))
-  if (record === undefined) throw new InvalidBackupError('its record cannot be decoded')
+  if (record === undefined) throw new OtherBuildError('its record')
 
   // The snapshot gets its own lazy reader, while our cursor skips ahead to the entries.
   const chunks = readChunks(handle, cursor.position, digestStart)
@@ -50,6 +52,8 @@ export async function decodeBackup(handle: FileHandle, size: number): Promise<St
     frame = await cursor.readFrameHeader()
   }
 
+  if (frame.kind !== frameKinds.end) throw new OtherBuildError(`its part of kind ${frame.kind}`)
+
   const snapshot = header.snapshot && { ...header.snapshot, chunks }
   const stored = { owner, record, snapshot, start, entries }
   checkLogEnd(stored, header.end)
@@ -59,9 +63,7 @@ export async function decodeBackup(handle: FileHandle, size: number): Promise<St
 
 async function readFrame(cursor: FileCursor, expectedKind: number): Promise<Buffer> {
   const { kind, length } = await cursor.readFrameHeader()
-  if (kind !== expectedKind) {
-    throw new InvalidBackupError(`it contains a part of kind ${kind} instead of kind ${expectedKind}`)
-  }
+  if (kind !== expectedKind) throw new OtherBuildError(`its part of kind ${kind}`)
 
   return cursor.read(length)
 }
@@ -83,7 +85,7 @@ async function* readChunks(
 function decodeNextEntry(payload: Uint8Array, logStart: Position, earlierEntries: readonly Entry[]): Entry {
   if (decodeBody(payload) === undefined) {
     const index = logStart.index + earlierEntries.length + 1
-    throw new InvalidBackupError(`entry ${index} cannot be decoded`)
+    throw new OtherBuildError(`its entry ${index}`)
   }
 
   const previous = earlierEntries.at(-1) ?? logStart

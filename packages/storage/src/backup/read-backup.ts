@@ -8,7 +8,9 @@ import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import { types } from 'node:util'
 import { QuorateError } from '@quorate/core'
+import { otherBuildError } from '@quorate/core/internal/tools'
 import { privateFileMode } from '../disk.ts'
+import { OtherBuildError } from '../errors.ts'
 import { type CheckedBackup, checkBackup } from './check-backup.ts'
 import { InvalidBackupError, wrongFileError } from './errors.ts'
 import type { LongWork } from './long-work.ts'
@@ -26,7 +28,7 @@ interface Backup extends CheckedBackup {
  *
  * @param file path of a file or a pipe, or `-` for the standard input
  * @throws {QuorateError} `Malformed` if the file is damaged or is not a backup; `VersionTooNew` if it has a
- * newer format; `StorageFailed` if it cannot be read
+ * newer format; `UnknownFormat` if it is intact, but this build cannot read it; `StorageFailed` if it cannot be read
  * @throws the signal's reason, if the signal fires
  */
 export async function openBackup(file: string, work: LongWork = {}): Promise<Backup> {
@@ -45,6 +47,9 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     await handle.close()
 
     if (error instanceof InvalidBackupError) throw malformedError(file, error)
+    if (error instanceof OtherBuildError) {
+      throw otherBuildError(`The backup ${describeSource(file)}`, error.part)
+    }
     if (isSystemError(error)) throw readFailedError(file, error)
     throw error
   }

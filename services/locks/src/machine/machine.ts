@@ -7,6 +7,7 @@ import { acquire, giveUp, release } from './acquire.ts'
 import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
 import { endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
+import { acceptPrerelease } from './prerelease-state.ts'
 import { rejections } from './rejections.ts'
 import { clearSession, closeSession, expire, keepAlive, openSession } from './sessions.ts'
 import { settings, timersMax, timersPerEntryMax } from './settings.ts'
@@ -52,5 +53,7 @@ export const locks = defineMachine({
     pause,
   },
 })
+
+acceptPrerelease(locks)
 
 export type LockReplica = Replica<typeof locks>

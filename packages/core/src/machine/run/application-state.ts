@@ -26,6 +26,7 @@ import { isReservedCode } from '../define/rejections.ts'
 import type { ResetSetting } from '../define/settings/schema.ts'
 import { failOnViolation, isGuarded } from '../determinism/guard.ts'
 import { forbidWrites, registerMutables } from '../determinism/mutable-values.ts'
+import { fromPrerelease } from '../state/prerelease-state.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { StateTables } from '../tables/state-tables.ts'
 import type { TableTree } from '../tables/table-tree.ts'
@@ -215,7 +216,10 @@ export class ApplicationState {
   /** Installs a state of `machine` that `save` returned. The caller must not use `saved` afterwards. */
   restore(saved: unknown, machine: Machine): void {
     const restored = this.#tables.restore(saved)
-    this.#replace(this.#withIndexes(restored, machine))
+    const converted = fromPrerelease(machine, restored)
+    const state = converted === restored ? restored : this.#tables.adopt(converted, 'The stored state')
+
+    this.#replace(this.#withIndexes(state, machine))
     this.#machine = machine
   }
 

@@ -6,20 +6,23 @@
 //
 // Replicas detect divergence by comparing digests of the same structure, so the order of its fields matters.
 
-import { messageOf, QuorateError } from '../../errors.ts'
+import { keepDataAdvice, messageOf, QuorateError } from '../../errors.ts'
 import type { Index } from '../../model/entry.ts'
 import type { GroupId } from '../../model/group.ts'
+import { convertGroupId, isPrerelease, type PrereleaseGroupId } from '../../model/prerelease.ts'
 import { noTimeOfDay, type TimeOfDay } from '../../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { describePath } from '../data/describe.ts'
+import { fingerprintOf } from '../data/fingerprint.ts'
 import { defaultMachineLimits, type MachineLimits } from '../define/limits.ts'
 import type { Machine } from '../define/machine.ts'
-import { lowestVersion } from '../define/versions.ts'
+import { findVersion, lowestVersion } from '../define/versions.ts'
 import { Effects, type SavedEffects } from '../effects/effects.ts'
 import type { ReadableApplication } from '../run/application-state.ts'
 import { IdempotencyKeys, type SavedKeys } from './idempotency-keys.ts'
 import { MetadataRecords } from './metadata.ts'
+import { toPrerelease } from './prerelease-state.ts'
 import { restoreSession, type SavedSession, saveSession } from './saved-session.ts'
 import { type GroupMember, SessionTable } from './sessions.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
@@ -102,7 +105,9 @@ const magic = 'quorate-state'
 /** Version of the snapshot format. Digests include it, so raising it requires a higher `digestFormat`. */
 const format = 16
 
-interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
+interface SavedGroup
+  extends Omit<GroupState, 'id' | 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
+  readonly id: GroupId | PrereleaseGroupId | null
   readonly keys: SavedKeys
   readonly sessions: readonly SavedSession[]
   readonly timers: readonly SavedTimer[]
@@ -145,7 +150,11 @@ export function digestEncoder(
     effects: state.effects.fingerprint(),
     sessions: state.sessions.all().map((session) => saveSession(session, { withMessages: false })),
   }
-  return createEncoder(machine, state, collections, application.fingerprint())
+  const fingerprint = isPrerelease(state.id)
+    ? fingerprintOf(toPrerelease(findVersion(machine, state.versions.machine), application.state))
+    : application.fingerprint()
+
+  return createEncoder(machine, state, collections, fingerprint)
 }
 
 function createEncoder(
@@ -154,10 +163,11 @@ function createEncoder(
   collections: Collections,
   application: unknown,
 ): ChunkEncoder {
-  // `keys` stays among the other fields and is overwritten below, so it keeps its position in the encoding.
+  // `id` and `keys` stay among the other fields and are overwritten below, so they keep their positions.
   const { sessions, timers, effects, metadata, ...otherFields } = state
   const group: Record<keyof SavedGroup, unknown> = {
     ...otherFields,
+    id: isPrerelease(state.id) ? state.id.prerelease : state.id,
     keys: collections.keys,
     sessions: collections.sessions,
     timers: collections.timers,
@@ -194,8 +204,8 @@ export function restoreGroupState(
   if (writtenFormat !== format) {
     throw new QuorateError(
       writtenFormat < format ? 'VersionTooOld' : 'VersionTooNew',
-      `The snapshot has format ${writtenFormat}, but this build reads only format ${format}. ` +
-        'Start the build that wrote it',
+      `Another build of Quorate wrote the snapshot in format ${writtenFormat}, and this one reads only ` +
+        `format ${format}. ${keepDataAdvice}`,
     )
   }
   if (name !== machine.name) {
@@ -236,8 +246,9 @@ export function checkVersion(machine: Machine, needed: number, subject: string):
 }
 
 function restoreGroup(saved: SavedGroup): GroupState {
-  const { sessions, timers, scheduled, stalledMs, effects, metadata, ...otherFields } = saved
+  const { id, sessions, timers, scheduled, stalledMs, effects, metadata, ...otherFields } = saved
   return {
+    id: id !== null && 'generation' in id ? convertGroupId(id) : id,
     ...otherFields,
     keys: new IdempotencyKeys(saved.keys),
     sessions: new SessionTable(sessions.map(restoreSession)),

@@ -31,6 +31,7 @@ import type { Effects } from '../effects/effects.ts'
 import type { HistoryLog } from '../history/history-log.ts'
 import type { ApplicationState, ReadableApplication } from '../run/application-state.ts'
 import { EntryContext, type EntryContextOptions } from '../run/context.ts'
+import { findEntryRules } from '../run/entry-rules.ts'
 import { explain, type MachineFailure } from '../run/machine-failure.ts'
 import { Pacer, runSteps, type Steps } from '../run/pacer.ts'
 import { type CommandOutcome, listOutcomes } from '../run/responses.ts'
@@ -442,6 +443,7 @@ export class ReplicatedState<State = unknown> {
       effects,
       metadata,
       limits,
+      rules: findEntryRules(group),
       application: this.#application,
     }
   }

@@ -10,6 +10,8 @@ import { Effects } from '../effects/effects.ts'
 import { Ledger, one } from '../ledger.test-support.ts'
 import { commands, startedState, tick } from '../machine.test-support.ts'
 import { EntryContext } from '../run/context.ts'
+import { findEntryRules } from '../run/entry-rules.ts'
+import { emptyGroupState } from './group-state.ts'
 import { MetadataRecords } from './metadata.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { type Timer, Timers } from './timers.ts'
@@ -137,6 +139,7 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     timers,
     effects: new Effects(),
     limits: defaultMachineLimits,
+    rules: findEntryRules(emptyGroupState(false)),
     seed: 1,
     revision: 0,
     application: { bytes: 0, functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },

@@ -45,7 +45,7 @@ type JoinOptions = Omit<RuntimeOptions, 'channel' | 'failureDetection'>
  * @throws {QuorateError} with one of these codes:
  * - `BadOption` if an option is invalid, or the storage belongs to another group, node or machine
  * - `Aborted` if the signal fired
- * - `VersionTooNew`, `VersionTooOld` or `UnknownReducer` if this build cannot use the stored data
+ * - `VersionTooNew`, `VersionTooOld`, `UnknownFormat` or `UnknownReducer` if this build cannot use the stored data
  * - `MachineChanged` if the machine was changed without a new version
  * - `MachineFailed` if the machine has a bug
  * @throws {Error} if the storage or the cluster's configuration cannot be read, or the group cannot be joined

@@ -8,7 +8,7 @@
 // 3. `StoredState` is the part that the engine needs: the record and the log, but no snapshot.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { QuorateError } from '../../errors.ts'
+import { damageAdvice, otherBuildError, QuorateError } from '../../errors.ts'
 import { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
 import type { Machine } from '../../machine/define/machine.ts'
 import { checkNames, listNames, listVersions, lowestVersion } from '../../machine/define/versions.ts'
@@ -39,12 +39,22 @@ export async function loadSnapshot({ snapshot, ...stored }: Stored): Promise<Loa
   const decoder = new ChunkDecoder()
   let bytes = 0
   for await (const chunk of snapshot.chunks) {
-    decoder.add(chunk)
+    readIntactSnapshot(() => decoder.add(chunk))
     bytes += chunk.length
     await nextTurn()
   }
 
   return { ...stored, snapshot: { index: snapshot.index, bytes, decoder } }
+}
+
+/** The storage has verified a snapshot's checksums, so if it cannot be decoded, another build wrote it. */
+function readIntactSnapshot(read: () => void): void {
+  try {
+    read()
+  } catch (error) {
+    const isUndecodable = error instanceof QuorateError && error.code === 'Malformed'
+    throw isUndecodable ? otherBuildError('The stored snapshot', 'its state', error) : error
+  }
 }
 
 /** Returns the stored log without the entries that the snapshot covers. */
@@ -78,12 +88,13 @@ export function restoreForEngine(
  * Restores the snapshot, if there is one, into `replicated`, which must be new.
  *
  * @throws {QuorateError} `Malformed` if the snapshot, the log and the record contradict each other
+ * @throws {QuorateError} `UnknownFormat` if the snapshot cannot be decoded
  */
 export function restoreSnapshot(replicated: ReplicatedState, loaded: LoadedState): void {
   const { snapshot } = loaded
 
   if (snapshot !== null) {
-    replicated.restoreFrom(snapshot.decoder)
+    readIntactSnapshot(() => replicated.restoreFrom(snapshot.decoder))
     if (replicated.index !== snapshot.index) {
       throw damagedStorageError(
         `The storage names ${snapshot.index} as the index of its snapshot, ` +
@@ -108,11 +119,7 @@ function checkLogCoversState({ record, start, entries }: LoadedState, stateIndex
 }
 
 function damagedStorageError(symptom: string): QuorateError {
-  return new QuorateError(
-    'Malformed',
-    `${symptom}: the storage is damaged. Keep it for investigation. ` +
-      'If this is the only voter, restore a backup. Otherwise, open the replica with an empty data directory',
-  )
+  return new QuorateError('Malformed', `${symptom}: the storage is damaged. ${damageAdvice}`)
 }
 
 /** Throws `BadOption` if the data was written for another group, node or machine. */
@@ -144,11 +151,11 @@ export function checkStoredLog({ entries, start, record }: LoadedState, machine:
     checkNames(machine, versions)
   }
 
-  // `replay` decodes the committed entries. Decode the rest here, so that any damage is found before the
-  // replica runs.
+  // `replay` decodes the committed entries. Decode the rest here, so that an unknown format is found
+  // before the replica runs.
   const committedCount = Math.max(0, record.commit - start.index)
   for (const entry of entries.slice(committedCount)) {
-    // `body` is a getter that decodes the entry on first use, and throws if it is damaged.
+    // `body` is a getter that decodes the entry on first use, and throws if it cannot.
     void entry.body
   }
 }
