@@ -7,9 +7,10 @@
 
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { UsageError } from '@quorate/server/internal/command-line'
+import { buildCommit, type CommitBuild, findCommit } from '@quorate/test-support/build-commit'
 import { root } from '@quorate/test-support/workspace'
 import type { Bench, Row } from '../scripts/bench/bench.ts'
-import { buildCommit } from './cost/build-commit.ts'
 import type { WorkloadName } from './cost/workloads.ts'
 import { LineProgram } from './support/line-program.ts'
 import { divideTrials, medianRow } from './support/results.ts'
@@ -47,7 +48,7 @@ export const bench: Bench = {
 
   async run({ effort, against, selects, progress }) {
     const { pairs, scale } = efforts[effort]
-    const baseline = against === undefined ? { folder: root, name: 'itself' } : buildCommit(against, progress)
+    const baseline = buildBaseline(against, progress)
     const rows: Row[] = []
 
     for (const workload of workloadNames.filter(selects)) {
@@ -67,6 +68,15 @@ export const bench: Bench = {
 
     return { rows, versions: { against: baseline.name } }
   },
+}
+
+function buildBaseline(against: string | undefined, progress: (line: string) => void): CommitBuild {
+  if (against === undefined) return { folder: root, name: 'itself' }
+
+  const name = findCommit(against)
+  if (name === null) throw new UsageError(`--against must name a commit, such as HEAD~1 (got "${against}").`)
+
+  return buildCommit(name, progress)
 }
 
 /** The CPU time per call in both builds. */

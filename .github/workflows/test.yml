@@ -51,7 +51,10 @@ jobs:
       image: node:20.19-bookworm
       options: --privileged --init --shm-size 2g
     steps:
+      # test/upgrade builds the previous release from the history.
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
       - run: scripts/install-peers.sh

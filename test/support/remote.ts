@@ -61,7 +61,22 @@ export class Remote<Event> {
     nodeOptions: readonly string[] = [],
   ): Promise<Remote<Event>> {
     const file = fileURLToPath(new URL(`./programs/${name}.ts`, import.meta.url))
-    const child = node.spawn(process.execPath, [...process.execArgv, ...nodeOptions, file], {
+    return Remote.startNode(node, name, [...process.execArgv, ...nodeOptions, file])
+  }
+
+  /**
+   * Like `start`, but starts Node.js with exactly these arguments.
+   *
+   * @param name what to call the program in error messages
+   */
+  static async startNode<Event>(
+    node: ClusterNode,
+    name: string,
+    args: readonly string[],
+    env: NodeJS.ProcessEnv = process.env,
+  ): Promise<Remote<Event>> {
+    const child = node.spawn(process.execPath, args, {
+      env,
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
       serialization: 'advanced',
     })

@@ -1,10 +1,9 @@
-// Builds another commit of this repository, so that a benchmark can compare with it.
+// Builds another commit of this repository, so that a benchmark or a test can run it beside the working tree.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { UsageError } from '@quorate/server/internal/command-line'
-import { root } from '@quorate/test-support/workspace'
+import { root } from './workspace.ts'
 
 /** Git and our tools ignore `dist`. The compiler would treat a workspace in `node_modules` as a library. */
 const buildsFolder = join(root, 'dist/commits')
@@ -16,9 +15,8 @@ export interface CommitBuild {
   readonly name: string
 }
 
-/** Returns a built copy of a commit, which is kept for later runs. */
-export function buildCommit(revision: string, progress: (line: string) => void): CommitBuild {
-  const name = resolveCommit(revision)
+/** Returns a built copy of a commit, which is kept for later runs. `name` comes from `findCommit`. */
+export function buildCommit(name: string, progress: (line: string) => void): CommitBuild {
   const folder = join(buildsFolder, name)
   const doneMarker = join(folder, '.built')
   if (existsSync(doneMarker)) return { folder, name }
@@ -39,10 +37,9 @@ export function buildCommit(revision: string, progress: (line: string) => void):
   return { folder, name }
 }
 
-function resolveCommit(revision: string): string {
+/** Returns the abbreviated hash of a revision such as `HEAD~1`, or `null` if this clone has no such commit. */
+export function findCommit(revision: string): string | null {
   const args = ['rev-parse', '--short=9', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`]
   const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' })
-  if (status !== 0) throw new UsageError(`--against must name a commit, such as HEAD~1 (got "${revision}").`)
-
-  return stdout.trim()
+  return status === 0 ? stdout.trim() : null
 }
