@@ -101,6 +101,8 @@ export const outageMeanings: Readonly<Record<string, string>> = {
   strangers:
     'Some voters have another policy or list of voters, or belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',
+  unreadable:
+    'Some nodes run a build whose messages this one cannot read. Keep the data, and upgrade all nodes.',
   version: 'The build on some nodes is too old.',
 }
 

@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { MemoryMap } from '@quorate/cmap-config'
-import { MemoryNetwork, type QuorumPolicy, type ReplicaStatus } from '@quorate/core'
+import { MemoryNetwork, type QuorumPolicy, type ReplicaStatus, type Transport } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
 import { reloadMap } from '@quorate/test-support/node-maps'
@@ -15,6 +15,8 @@ import { equal, ok } from 'uvu/assert'
 import { timeouts } from '../../services/quorate/src/program.test-support.ts'
 import { type Services as Machine, service } from '../../services/quorate/src/serve.ts'
 import { checkRecovery, recoverDirectory, resetDirectory } from './hosts.test-support.ts'
+
+type WrapTransport = (transport: Transport) => Transport
 
 interface ServicesOptions {
   readonly policy?: QuorumPolicy
@@ -67,8 +69,8 @@ export class Services {
     return this.node(nodeid).replica.status
   }
 
-  async start(nodeids: readonly number[]): Promise<void> {
-    await Promise.all(nodeids.map((nodeid) => this.#startNode(nodeid)))
+  async start(nodeids: readonly number[], wrap: WrapTransport = (transport) => transport): Promise<void> {
+    await Promise.all(nodeids.map((nodeid) => this.#startNode(nodeid, wrap)))
   }
 
   async stop(nodeids = [...this.#running.keys()]): Promise<void> {
@@ -164,7 +166,7 @@ export class Services {
     return this.stop()
   }
 
-  async #startNode(nodeid: number): Promise<void> {
+  async #startNode(nodeid: number, wrap: WrapTransport): Promise<void> {
     const { nodeList } = this
     const map = new MemoryMap()
     await reloadMap(map, { nodelist: { node: nodeList.map((listed) => ({ nodeid: listed })) } })
@@ -173,7 +175,7 @@ export class Services {
     const node = await openNode(service, {
       group: 'quorate',
       policy: this.#policy,
-      transport: { ...this.network.node(nodeid), configuredNodes: async () => nodeList },
+      transport: { ...wrap(this.network.node(nodeid)), configuredNodes: async () => nodeList },
       storage: await openStorage({ path: this.directory(nodeid) }),
       map,
       limits: { deadlineMs: hangLimitMs },

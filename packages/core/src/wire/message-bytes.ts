@@ -47,6 +47,21 @@ interface Header extends Sender {
  */
 export type UnreadableReason = 'foreign' | 'damaged' | 'version' | 'kind'
 
+/**
+ * Why a message with a correct checksum cannot be decoded:
+ *
+ * - `'version'`: it has a different format version.
+ * - `'kind'`: this build does not know its kind.
+ * - `'content'`: its fields have another shape, or values that this build rejects.
+ */
+export type UnreadableCause = 'version' | 'kind' | 'content'
+
+/** Describes a message that arrived as it was sent, and still cannot be decoded. */
+export interface IntactFault {
+  readonly kind: number
+  readonly cause: UnreadableCause
+}
+
 type DecodeResult =
   | (Sender & { readonly ok: true; readonly message: Message })
   | { readonly ok: false; readonly reason: UnreadableReason }
@@ -74,6 +89,16 @@ export function decodeMessage(bytes: Uint8Array): DecodeResult {
   if (message === undefined) return { ok: false, reason: 'damaged' }
 
   return { ok: true, incarnation: header.incarnation, group: header.group, message }
+}
+
+/** Examines a message that was rejected for `reason`. Returns `null` if it is foreign or its checksum wrong. */
+export function findIntactFault(bytes: Uint8Array, reason: UnreadableReason): IntactFault | null {
+  if (reason === 'foreign') return null
+
+  const header = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
+  if (header.getUint32(offsets.checksum) !== computeChecksum(bytes)) return null
+
+  return { kind: header.getUint8(offsets.kind), cause: reason === 'damaged' ? 'content' : reason }
 }
 
 /** Fills in the header. The rest of the message must already be in place, because the checksum covers it. */

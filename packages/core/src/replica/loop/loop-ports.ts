@@ -10,6 +10,8 @@ import type { Index } from '../../model/entry.ts'
 import type { Member } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Notice, StopOutput } from '../../protocol/output.ts'
+import type { IntactFault } from '../../wire/message-bytes.ts'
+import type { Message } from '../../wire/messages.ts'
 import type { LoopStorage } from './loop-storage.ts'
 
 export interface LoopPorts {
@@ -88,6 +90,12 @@ export interface LoopListener {
 
   /** Called before work that cannot be interrupted and whose duration grows with the size of the state. */
   busy(work: BlockingWork): void
+
+  /** A message was decoded, and goes to the engine next. */
+  decoded?(from: Member, message: Message): void
+
+  /** A message with a correct checksum was dropped, because this build cannot decode it. */
+  undecodable?(from: Member, fault: IntactFault): void
 
   notice(notice: Notice): void
 

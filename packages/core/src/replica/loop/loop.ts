@@ -25,7 +25,12 @@ import type { Input } from '../../protocol/input.ts'
 import type { ApplyOutput, Output, PersistOutput, RestoreChunkOutput } from '../../protocol/output.ts'
 import type { EngineOptions } from '../../protocol/state.ts'
 import { estimateTime } from '../../protocol/time.ts'
-import { decodeMessage, encodeMessage, type UnreadableReason } from '../../wire/message-bytes.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  findIntactFault,
+  type UnreadableReason,
+} from '../../wire/message-bytes.ts'
 import type { Message } from '../../wire/messages.ts'
 import { snapshotFailed } from '../calls/call-errors.ts'
 import { restoreForEngine } from '../stored/stored-state.ts'
@@ -338,17 +343,26 @@ export class Loop {
   #handleMessage({ type, from, bytes }: Delivery | DirectDelivery): void {
     const decoded = decodeMessage(bytes)
     if (!decoded.ok) {
-      this.unreadable[decoded.reason] += 1
+      this.#dropMessage(from, bytes, decoded.reason)
       return
     }
 
     const { incarnation, message } = decoded
     if (!hasReadableCommands(message)) {
-      this.unreadable.damaged += 1
+      this.#dropMessage(from, bytes, 'damaged')
       return
     }
 
+    this.#listener.decoded?.(from, message)
     this.input({ type, received: { from: { ...from, incarnation }, message } })
+  }
+
+  /** Counts a message that cannot be read, and reports its sender unless it was damaged on the way (R4.1). */
+  #dropMessage(from: Member, bytes: Uint8Array, reason: UnreadableReason): void {
+    this.unreadable[reason] += 1
+
+    const fault = findIntactFault(bytes, reason)
+    if (fault !== null) this.#listener.undecodable?.(from, fault)
   }
 
   #handleDown(): void {

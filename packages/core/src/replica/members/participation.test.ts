@@ -52,6 +52,8 @@ function setUp() {
   const participation = new Participation({
     clock,
     timeouts: () => ({ noQuorumMs: 1000 }),
+    self: () => ({ nodeid: 1, pid: 1 }),
+    installedBallot: () => undefined,
     isRetired: () => false,
     isTransitional: () => false,
     fetched: () => ({ bytes: 0, donor: null }),

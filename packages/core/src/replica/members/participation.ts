@@ -7,18 +7,25 @@
 // as lost.
 
 import type { QuorateError } from '../../errors.ts'
+import type { Ballot } from '../../model/ballot.ts'
 import type { Index } from '../../model/entry.ts'
-import { describeRing, type Member } from '../../model/identity.ts'
+import { describeRing, type Member, sameMember } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { View } from '../../ports/transport.ts'
 import type { Notice, Obstacle } from '../../protocol/output.ts'
 import { callCancelled, copyError, explainNotPrimary } from '../calls/call-errors.ts'
 import { type CallOptions, onCancel, throwIfAborted } from '../calls/call-options.ts'
 import type { Fetched, ReplicaEventMap, ReplicaEventName } from '../reports/events.ts'
+import { UnreadableMembers } from './unreadable.ts'
 
 interface ParticipationOptions {
   readonly clock: Clock
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
+
+  self(): Member
+
+  /** Returns the ballot of the epoch that the engine has accepted, if any. */
+  installedBallot(): Ballot | undefined
 
   /** Returns the current timeouts. Call `restartGraceTimer` after they change. */
   timeouts(): { readonly noQuorumMs: number }
@@ -62,6 +69,8 @@ export class Participation {
   /** Progress while the replica is fetching missing entries; otherwise `null`. */
   catchingUp: ReplicaEventMap['catching-up'] | null = null
 
+  readonly unreadable: UnreadableMembers
+
   readonly #options: ParticipationOptions
   readonly #readyWaiters = new Set<(error?: QuorateError) => void>()
   #appliedIndex: Index = 0
@@ -86,6 +95,15 @@ export class Participation {
 
   constructor(options: ParticipationOptions) {
     this.#options = options
+    this.unreadable = new UnreadableMembers({
+      others: () => this.members.filter((member) => !sameMember(member, options.self())),
+      installedBallot: options.installedBallot,
+      onFirst: (member) => options.publish('warning', { notice: 'unreadable', ...member }),
+      onChange: () => {
+        if (this.#isBlocked) options.publish('no-quorum', { obstacle: this.obstacle })
+      },
+    })
+
     this.#startGracePeriod()
   }
 
@@ -94,7 +112,13 @@ export class Participation {
    * replica is `replaced` even while it has no view.
    */
   get obstacle(): Obstacle | null {
-    return this.#options.isRetired() ? { reason: 'replaced' } : this.#reportedObstacle
+    if (this.#options.isRetired()) return { reason: 'replaced' }
+    return this.#isBlocked ? this.unreadable.explain(this.#reportedObstacle) : null
+  }
+
+  /** False during an ordinary round, which can succeed without the unreadable members. */
+  get #isBlocked(): boolean {
+    return this.#reportedObstacle !== null || (this.isQuorumLost && this.catchingUp === null)
   }
 
   /**
@@ -126,12 +150,12 @@ export class Participation {
   }
 
   handleView({ members, left, ring, nodeids }: View): void {
-    this.#changeMembers(members)
+    this.#changeMembers(members, left)
     this.#options.publish('view', { members, left, ring: describeRing(ring), nodeids })
   }
 
   handleDown(error: Error): void {
-    this.#changeMembers([])
+    this.#changeMembers([], [])
     this.#options.publish('down', { error })
   }
 
@@ -148,7 +172,7 @@ export class Participation {
       case 'obstacle':
         this.#reportedObstacle = notice.obstacle
         this.catchingUp = null
-        publish('no-quorum', { obstacle: notice.obstacle })
+        publish('no-quorum', { obstacle: this.unreadable.explain(notice.obstacle) })
         break
       case 'slow-disk':
         // The engine fetches nothing until its writes have completed (R9.6).
@@ -218,8 +242,9 @@ export class Participation {
     for (const settle of this.#readyWaiters) settle(copyError(reason))
   }
 
-  #changeMembers(members: readonly Member[]): void {
+  #changeMembers(members: readonly Member[], left: readonly Member[]): void {
     this.members = members
+    this.unreadable.handleView(members, left)
     this.#reportedObstacle = null
     this.catchingUp = null
   }

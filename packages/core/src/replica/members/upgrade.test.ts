@@ -585,6 +585,8 @@ test('ready() resolves if a hold arrives while it waits for the switch', async (
     clock: systemClock,
     timeouts: () => ({ noQuorumMs: 60_000 }),
     fetched: () => ({ bytes: 0, donor: null }),
+    self: () => ({ nodeid: 1, pid: 1 }),
+    installedBallot: () => undefined,
     isRetired: () => false,
     isTransitional: () => !isHeld,
     publish() {},

@@ -8,12 +8,15 @@ import type { SlowCall } from '../../machine/run/pacer.ts'
 import type { Index } from '../../model/entry.ts'
 import type { Consumer } from '../../ports/transport.ts'
 import type { Notice } from '../../protocol/output.ts'
+import type { UnreadableMember } from '../members/unreadable.ts'
 
 /** Something that needs an operator's attention. The replica keeps running. */
 export type Warning =
   | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
   /** With the `votequorum` policy, this replica closed though other voters may still wait for it (R5.44). */
   | { readonly notice: 'hand-over-failed' }
+  /** This build cannot decode a member's messages (R4.1). Reported once while that process is in the view. */
+  | ({ readonly notice: 'unreadable' } & UnreadableMember)
   | VotersDiffer
   | VoteHeld
   | SlowConsumer

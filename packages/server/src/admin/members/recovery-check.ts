@@ -11,7 +11,7 @@ import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, nodeidSchema } from '../define.ts'
-import { describeOutage, nameNodes } from '../status/operator-messages.ts'
+import { describeObstacle, describeOutage, findUnreadable, nameNodes } from '../status/operator-messages.ts'
 import { checkOtherNodes } from './other-nodes.ts'
 
 type Voters = readonly number[] | undefined
@@ -104,6 +104,10 @@ function findOwnObjection(
 ): string | null {
   const { primary, obstacle, stored, applied, quorate } = status
 
+  // Such nodes may be confirming writes, or have confirmed some that this node lacks.
+  const unreadable = findUnreadable(status)
+  if (unreadable !== null) return `The builds are incompatible, because ${describeObstacle(unreadable)}`
+
   if (stored === null) {
     return 'This node has no data directory, so it loses its data when it stops. Recover a node that has one. If none has, restart all nodes, which starts an empty group'
   }
@@ -143,6 +147,15 @@ function findObjectionInView(status: ReplicaStatus, reports: readonly NodeReport
   const silent = peers.filter((nodeid) => !reporting.some(({ node }) => node === nodeid))
   if (silent.length > 0) {
     return `The service runs on ${nameNodes(silent)}, but does not report how much data it has. Try again in a moment, or stop it there`
+  }
+
+  // A node with an incompatible build looks like this until it sends its first message.
+  const missing = status.obstacle?.reason === 'no-quorum' ? status.obstacle.missing : []
+  const unheard = reporting
+    .filter((report) => missing.includes(report.node) && report.role === 'voter' && !isReplaced(report))
+    .map(({ node }) => node)
+  if (unheard.length > 0) {
+    return `The service runs on ${nameNodes(unheard)}, but has not responded in the last round. Try again in a moment. If this lasts, check that all nodes run the same build, and that no disk hangs`
   }
 
   // Only the participants of a successful round catch up, so that round must have left this node out.

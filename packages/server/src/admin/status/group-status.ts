@@ -20,7 +20,14 @@ import { Problems } from './problems.ts'
 import { Reports, reportIntervalMs } from './reports.ts'
 import { type CorosyncStats, RingHealth } from './ring-health.ts'
 import type { Report } from './schemas.ts'
-import { findGroupProblems, lagMsMax, stalledAfterMs, summarize, worstFirst } from './standing.ts'
+import {
+  dropMisdiagnosis,
+  findGroupProblems,
+  lagMsMax,
+  stalledAfterMs,
+  summarize,
+  worstFirst,
+} from './standing.ts'
 import { StatusFeed } from './status-feed.ts'
 import type { Timeline } from './timeline.ts'
 import { findUrl, listLinkUrls, recordUrl } from './urls.ts'
@@ -153,7 +160,8 @@ export class GroupStatus {
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const { view } = this.#reports
-    const nodes = this.#describeNodes(self.nodeid, voters)
+    const unreadable = this.#replica.status.unreadableMembers.map(({ nodeid }) => nodeid)
+    const nodes = this.#describeNodes(self.nodeid, voters, unreadable)
 
     const status = {
       node: self.nodeid,
@@ -181,6 +189,7 @@ export class GroupStatus {
       failureDetectionMs,
       unreachable: this.ring.unreachable,
       instability: this.ring.instability,
+      unreadable,
     })
     const problems = this.adaptProblems([...diagnosed, ...this.problems.listForGroup(prefixes)])
     problems.sort(worstFirst)
@@ -197,7 +206,7 @@ export class GroupStatus {
   }
 
   /** Completes the nodes' reports with facts from the node list and the replicated state. */
-  #describeNodes(self: number, voters: VoterSet): NodeReport[] {
+  #describeNodes(self: number, voters: VoterSet, unreadable: readonly number[]): NodeReport[] {
     const voterIds = [...voters.nodeids, ...(voters.next ?? [])]
     const configuredNames = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
     const reports = this.#reports.refreshNodes(self, [...voterIds, ...configuredNames.keys()])
@@ -205,9 +214,11 @@ export class GroupStatus {
     return reports.map((report) => {
       const hasReported = report.heardMs !== null
       const url = hasReported ? report.url : findUrl(this.#replica, report.node)
+      const isUnreadable = report.node !== self && unreadable.includes(report.node)
 
       return {
         ...report,
+        problems: isUnreadable ? dropMisdiagnosis(report.problems) : report.problems,
         name: report.name ?? configuredNames.get(report.node) ?? null,
         url,
         urls: this.#listUrls(report.node, url),

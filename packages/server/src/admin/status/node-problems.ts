@@ -5,7 +5,7 @@
 
 import type { NodeReport, Problem } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
-import { explainObstacle, explainOutage, type Finding } from './operator-messages.ts'
+import { explainObstacle, explainOutage, type Finding, findUnreadable } from './operator-messages.ts'
 import { formatSeconds, lagMsMax } from './standing.ts'
 
 /** A disk is slow if a write takes at least this long. */
@@ -39,10 +39,16 @@ function* findCriticalProblems(status: ReplicaStatus): Iterable<Finding> {
     }
   }
 
-  if (!primary || ended !== null) {
-    yield explainOutage(status)
+  const outage = !primary || ended !== null ? explainOutage(status) : null
+  if (outage !== null) {
+    yield outage
   } else if (conflict !== null) {
     yield explainObstacle(conflict, 'This node serves one of several histories')
+  }
+
+  const unreadable = findUnreadable(status)
+  if (unreadable !== null && ended === null && outage?.code !== 'unreadable') {
+    yield explainObstacle(unreadable, 'The builds are incompatible')
   }
 
   const [consumer] = slowConsumers

@@ -65,9 +65,18 @@ export function explainOutage(status: ReplicaStatus): Finding {
 
   if (catchingUp !== null) return explainCatchUp(catchingUp)
 
-  const obstacle = status.obstacle ?? status.conflict
+  const obstacle = status.obstacle ?? findUnreadable(status) ?? status.conflict
   if (obstacle === null) return mentionQdevice(explainUnfinishedRound(status))
   return explainObstacle(obstacle, 'Nothing can be committed here')
+}
+
+/** Describes the members whose messages this build cannot read, even if the group works without them. */
+export function findUnreadable({ unreadableMembers }: ReplicaStatus): Obstacle | null {
+  if (unreadableMembers.length === 0) return null
+
+  const nodeids = [...new Set(unreadableMembers.map(({ nodeid }) => nodeid))]
+  const causes = [...new Set(unreadableMembers.map(({ cause }) => cause))]
+  return { reason: 'unreadable', nodeids, causes, absent: [] }
 }
 
 function explainCatchUp({ from, to, bytes, donor }: NonNullable<ReplicaStatus['catchingUp']>): Finding {

@@ -23,7 +23,7 @@ const symptoms: Record<string, () => Finding | null | undefined> = {
   'a stalled ring': () => {
     const group = { node: 1, nodes: [], ring: { id: '1.4', nodeids: [1, 2] } }
     const observations = { appliedBefore: 0, failureDetectionMs: 0, unreachable: [], instability: null }
-    return findGroupProblems(group, { ...observations, quietMs: 20_000 })[0]
+    return findGroupProblems(group, { ...observations, quietMs: 20_000, unreadable: [] })[0]
   },
 
   'an unresponsive daemon': () => {
@@ -35,7 +35,12 @@ const symptoms: Record<string, () => Finding | null | undefined> = {
 
   'an unfinished round': () => {
     const waiting = { ended: null, primary: false, catchingUp: null, obstacle: null, conflict: null }
-    return explainOutage({ ...waiting, members: [{ nodeid: 1 }], voters } as unknown as ReplicaStatus)
+    return explainOutage({
+      ...waiting,
+      members: [{ nodeid: 1 }],
+      unreadableMembers: [],
+      voters,
+    } as unknown as ReplicaStatus)
   },
 }
 

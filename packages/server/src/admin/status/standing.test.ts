@@ -21,6 +21,7 @@ const healthy = {
   stored: { waitingMs: 0 },
   divergences: 0,
   slowConsumers: [],
+  unreadableMembers: [],
 } as unknown as ReplicaStatus
 
 test('a node reports a conflicting history, whether or not it is primary', () => {
@@ -93,6 +94,7 @@ function summarizeGroup(changes: readonly Partial<NodeReport>[], quietMs: number
     failureDetectionMs: 8_030,
     unreachable: [],
     instability: null,
+    unreadable: [],
     ...ring,
   }
 

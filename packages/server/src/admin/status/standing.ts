@@ -21,6 +21,9 @@ export const lagMsMax = 5_000
 /** Every node reports once a second, so the ring is stalled if Corosync delivers none for this long. */
 export const stalledAfterMs = 2_000
 
+/** The codes with which a node can explain an outage that is really caused by unreadable messages. */
+const misdiagnosedCodes = new Set(['no-quorum', 'bootstrap', 'cut-off', 'ambiguous', 'lost-data'])
+
 /** This node's own measurements, which complement the reports. */
 interface Observations {
   /** Index of the last entry that this node had applied `lagMsMax` ago. */
@@ -37,6 +40,9 @@ interface Observations {
 
   /** The reason why new rings keep forming; `null` if the ring is stable. */
   readonly instability: Finding | null
+
+  /** The nodes whose messages this build cannot read. They are running, even if their reports are unreadable. */
+  readonly unreadable: readonly number[]
 }
 
 type Group = Pick<Status, 'node' | 'nodes' | 'ring'>
@@ -71,6 +77,7 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
   if (isSelfBlocked) return
 
   for (const report of nodes) {
+    if (observations.unreadable.includes(report.node)) continue
     if (report.role === 'voter' && report.state === 'silent') yield describeSilence(report, ringMembers)
   }
 }
@@ -96,6 +103,14 @@ function* findProblemsInReports(group: Group, { appliedBefore }: Observations): 
       hint: `Run "${cliName()} node resume NODE"`,
     })
   }
+}
+
+/**
+ * Removes the misdiagnosis from the report of a node whose messages this build cannot read. That node probably
+ * cannot read ours either, and an older build then takes us for missing, and advises a recovery.
+ */
+export function dropMisdiagnosis(problems: readonly Problem[]): Problem[] {
+  return problems.filter(({ code }) => !misdiagnosedCodes.has(code))
 }
 
 /** A comparator that moves critical problems to the front, and otherwise preserves their order. */

@@ -63,6 +63,7 @@ const rules: { readonly [Kind in Notice]: Rule<WarningFor<Kind>> } = {
   'silent-disk': 'found-elsewhere',
   'slow-consumer': 'found-elsewhere',
   'slow-disk': 'found-elsewhere',
+  unreadable: 'found-elsewhere',
   'wrong-clock': 'found-elsewhere',
 
   'fencing-rejected': 'transient',

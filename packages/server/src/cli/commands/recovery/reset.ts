@@ -1,6 +1,7 @@
 // The `reset` command, with which an operator gives up one node's data, so that the node fetches the group's.
 
 import type { Status } from '@quorate/client'
+import { formatExplanation } from '@quorate/client/internal'
 import { findDependence } from '../../../admin/members/remaining-voters.ts'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
@@ -77,6 +78,11 @@ function unconfirmedError(status: Status | null, { name }: Shell): CliError {
       'Nothing was reset. The group was recovered on another node, but this node does not see it working. ' +
         `If that node is lost for good, keep this node's data with "${name} recover --unchecked". Otherwise, add --yes`,
     )
+  }
+
+  const unreadable = status?.problems.find(({ code }) => code === 'unreadable')
+  if (unreadable !== undefined) {
+    return new CliError(exitCodes.failure, plain(`Nothing was reset. ${formatExplanation(unreadable)}`))
   }
 
   const sentences = ['Nothing was reset']
