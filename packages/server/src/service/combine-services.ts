@@ -6,6 +6,7 @@ import type { Machine } from '@quorate/core'
 import { type CombinedMachine, combine } from '@quorate/core'
 import type { Mount, Service, ServicePart } from './define-service.ts'
 import { isNamespace, namespaceRule } from './define-service.ts'
+import { describeLostOption } from './lost-rules.ts'
 
 type ServiceParts = Readonly<Record<string, ServicePart>>
 
@@ -57,7 +58,8 @@ export interface NoOperations extends ServiceTypes {
  * await serve(combineServices({ name: 'shop', version: 1, parts: { orders, store: storeService } }))
  * ```
  *
- * @throws {TypeError} if a part was not created by `defineService`, or its namespace differs from its name
+ * @throws {TypeError} if a part was not created by `defineService`, its namespace differs from its name, or
+ * one of its operations has lost the `role` or the `result` that it has in `previous`
  * @throws {QuorateError} `BadOption` if the parts are incompatible with `previous`
  */
 export function combineServices<Parts extends ServiceParts>({
@@ -74,6 +76,7 @@ export function combineServices<Parts extends ServiceParts>({
   const mounts: Mount[] = []
   for (const [name, part] of Object.entries(parts ?? {})) {
     checkPart(name, part)
+    if (previous !== undefined) checkRulesAreKept(name, part, previous)
 
     const { machine } = part.versions[0]
     if (machine !== undefined) machines[name] = machine
@@ -93,6 +96,15 @@ function checkPart(name: string, part: Partial<ServicePart> | undefined): void {
   if (namespace !== name) {
     fail(`name the part '${name}' after its namespace '${namespace}', which its clients use`)
   }
+}
+
+/** A part need not name its previous service, in which case `defineService` could not compare the two. */
+function checkRulesAreKept(name: string, part: ServicePart, previous: Service): void {
+  const original = previous.mounts.find(({ namespace }) => namespace === name)
+  if (original === undefined) return
+
+  const problem = describeLostOption(original.versions[0].operations, part.versions[0].operations)
+  if (problem !== null) fail(`in the part '${name}', ${problem}`)
 }
 
 function fail(problem: string): never {

@@ -10,6 +10,7 @@ import type { TypedService } from '@quorate/client'
 import type { Caller, EffectHandlers, EventOf, Machine, RejectionCodeOf } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
+import { describeLostOption } from './lost-rules.ts'
 import type { AnyOperation, Kind } from './operation.ts'
 import type { ServiceNode } from './service-node.ts'
 import type {
@@ -248,7 +249,13 @@ export function defineService<
   if (previous !== undefined) checkPrevious(untyped, previous?.versions?.[0])
   checkHandlers(untyped)
 
-  const versions = [expandDefinition(untyped), ...(previous?.versions ?? [])] as const
+  const newest = expandDefinition(untyped)
+  if (previous !== undefined) {
+    const problem = describeLostOption(previous.versions[0].operations, newest.operations)
+    if (problem !== null) rejectDefinition(problem)
+  }
+
+  const versions = [newest, ...(previous?.versions ?? [])] as const
   const service: Service & ServicePart = {
     machine,
     build,

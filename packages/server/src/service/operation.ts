@@ -164,6 +164,9 @@ export type AnyOperation = RunOperation | WatchOperation
 interface AnyOptions extends OperationOptions<unknown>, CommandOptions<Machine, unknown>, BuiltInOptions {
   readonly role: Role | null
 
+  /** True if a query or a watch in the short form states no role. */
+  readonly hasDefaultRole?: boolean
+
   /** `null` if it takes no input. */
   readonly input: Schema | null
 

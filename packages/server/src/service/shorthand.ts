@@ -8,6 +8,7 @@ import type { Caller, Machine, Schema } from '@quorate/core'
 import { identityRoles, type Role, roles } from '../access/rules.ts'
 import { isUser } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
+import { checkRuleIsEnforced, findLostOption, runUnderRule, type StatedRule } from './lost-rules.ts'
 import type {
   AnyOperation,
   Kind,
@@ -41,6 +42,12 @@ export interface Query<
   readonly rule: QueryRule<never, Result, Kinds>
 }
 
+/** The properties of a function of the state, which only a result of `query` has. */
+interface ShortForm {
+  readonly input?: Schema
+  readonly rule?: StatedRule
+}
+
 /**
  * Gives a query or a watch an input or options. The schema validates the input, and `select` receives the
  * parsed value.
@@ -48,6 +55,10 @@ export interface Query<
  * ```ts
  * queries: { leasesOf: query(z.string(), (state, owner) => [...state.leases.where('owner', owner)]) }
  * ```
+ *
+ * A query or a watch that wraps or calls the result must state `role` and `result` again, or its calls fail.
+ *
+ * @throws {TypeError} if an argument is invalid, or `select` has a `role` or a `result` that `rule` lacks
  */
 export function query<
   State,
@@ -66,8 +77,20 @@ export function query<
     )
   }
 
-  // `bind` makes a copy, so that the caller's function is not modified.
-  return Object.assign(select.bind(undefined), { input, rule })
+  const lostOption = findLostOption((select as ShortForm).rule ?? {}, rule)
+  if (lostOption !== null) {
+    throw new TypeError(
+      `query was given another query, whose option ${lostOption} would be lost. State it again in the third argument`,
+    )
+  }
+
+  const checked: typeof select = (state, parsed, caller) => {
+    checkRuleIsEnforced(rule)
+    return select(state, parsed, caller)
+  }
+  Object.defineProperty(checked, 'length', { value: select.length })
+
+  return Object.assign(checked, { input, rule })
 }
 
 /**
@@ -153,7 +176,7 @@ function expandSelect(kind: 'queries' | 'watches', name: string, select: unknown
     rejectDefinition(`${kind}.${name} must be a function of the state (got ${inspect(select)})`)
   }
 
-  const { input = null, rule } = select as { readonly input?: Schema; readonly rule?: object }
+  const { input = null, rule = {} } = select as ShortForm
 
   // A function with three parameters may only be interested in the third, which is the caller.
   const takesInput = select.length === 2
@@ -162,8 +185,13 @@ function expandSelect(kind: 'queries' | 'watches', name: string, select: unknown
   }
 
   const bind = (parsed: unknown, caller: Caller) => (state: unknown) =>
-    checkSynchronous(name, select(state, parsed, caller))
-  const options = { role: 'reader', result: null, ...rule, input } as const
+    checkSynchronous(
+      name,
+      runUnderRule(rule, () => select(state, parsed, caller)),
+    )
+
+  const hasDefaultRole = rule.role === undefined
+  const options = { role: 'reader', result: null, ...(rule as object), input, hasDefaultRole } as const
 
   if (kind === 'queries') {
     const summary = `Returns the result of the query ${name}`
@@ -203,8 +231,8 @@ const knownOptions: Readonly<Record<Kind, readonly (keyof RunOperation | keyof W
     'survivesCredential',
     'isShorthand',
   ],
-  queries: [...commonOptions, 'run', 'waits', 'admitsAllUsers'],
-  watches: [...commonOptions, 'open', 'worksWithoutMajority'],
+  queries: [...commonOptions, 'run', 'waits', 'admitsAllUsers', 'hasDefaultRole'],
+  watches: [...commonOptions, 'open', 'worksWithoutMajority', 'hasDefaultRole'],
 }
 
 /** Validates an operation, replaces a `z.void()` input with `null`, and lets `retry` imply `waits`. */

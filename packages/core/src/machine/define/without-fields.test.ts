@@ -58,4 +58,23 @@ test('withoutFields rejects a misspelt function', () => {
   assert.throws(() => withoutFields(['notes'], { rename: undefined as never }), /'rename' must be a function/)
 })
 
+test('a reused function keeps its properties and its number of parameters', () => {
+  const original = Object.assign((_state: object, _input: unknown, _caller: unknown) => 1, {
+    role: 'operator',
+  })
+
+  const { reused } = withoutFields(['notes'], { reused: original })
+
+  assert.equal([reused.role, reused.length], ['operator', 3])
+})
+
+test('withoutFields does not hide that a reducer is asynchronous', () => {
+  const reducers = withoutFields(['notes'], { async rename() {} }) as never
+
+  assert.throws(
+    () => defineMachine({ name: 'notes', version: 1, initial: () => ({}), reducers }),
+    /synchronous/,
+  )
+})
+
 test.run()

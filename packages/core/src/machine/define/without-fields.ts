@@ -7,15 +7,19 @@ import { badOption } from '../../errors.ts'
 
 type AnyFunction = (state: never, ...rest: never[]) => unknown
 
-/** The same functions, whose state lacks the fields `Field`. */
+/** The same functions with the same properties, whose state lacks the fields `Field`. */
 export type WithoutFields<Functions, Field extends string> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (
     state: infer State,
     ...rest: infer Rest
   ) => infer Result
-    ? (state: Omit<State, Field>, ...rest: Rest) => Result
+    ? WithPropertiesOf<Functions[Name], (state: Omit<State, Field>, ...rest: Rest) => Result>
     : never
 }
+
+type WithPropertiesOf<Original, Wrapper> = [keyof Original] extends [never]
+  ? Wrapper
+  : Wrapper & Pick<Original, keyof Original>
 
 /**
  * Declares that functions of an earlier version never touch certain fields of the state, so that a version in
@@ -26,7 +30,8 @@ export type WithoutFields<Functions, Field extends string> = {
  * defineMachine({ ..., reducers: { ...withoutFields(['pools'], { renew, release }), createPool } })
  * ```
  *
- * If one of the functions touches such a field after all, it throws, and its changes are undone.
+ * If one of the functions touches such a field after all, it throws, and its changes are undone. A service's
+ * queries and watches keep their schemas and their access rules.
  *
  * @throws {QuorateError} `BadOption` if `fields` is not an array, or `functions` contains anything but functions
  */
@@ -44,7 +49,12 @@ export function withoutFields<
     }
 
     const traps = createTraps(name, fields)
-    return [name, (state: object, ...rest: unknown[]) => original(new Proxy(state, traps), ...rest)]
+
+    // Unlike a new function, a proxy keeps `length` and the properties, such as the access rule of a query.
+    const wrapper = new Proxy(original, {
+      apply: (_target, _this, [state, ...rest]) => original(new Proxy(state, traps), ...rest),
+    })
+    return [name, wrapper]
   })
   return Object.fromEntries(wrappers)
 }
