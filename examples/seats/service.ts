@@ -127,11 +127,12 @@ export const seatService = ({ secret, charge }: Environment) =>
     },
     queries: {
       isFree: query(seatName, ({ seats }, seat) => seats.get(seat)?.status === 'free', {
+        role: 'reader',
         result: z.boolean(),
       }),
     },
     watches: {
-      free: ({ seats }) => seats.where('status', 'free'),
+      free: query(z.void(), ({ seats }) => seats.where('status', 'free'), { role: 'reader' }),
       mine: ({ seats }, _, caller) => seats.where('holder', caller.name),
     },
     perform: { charge: (order, { signal }) => charge(order, signal) },

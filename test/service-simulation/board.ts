@@ -150,7 +150,7 @@ function authenticate(token: string): User | null {
 }
 
 function defineWatch(name: WatchName) {
-  return query<BoardState, typeof filter, unknown>(filter, selectors[name])
+  return query<BoardState, typeof filter, unknown>(filter, selectors[name], { role: 'reader' })
 }
 
 type Watches = Record<WatchName, ReturnType<typeof defineWatch>>

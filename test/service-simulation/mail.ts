@@ -2,7 +2,7 @@
 // letters of their own organisation. Tests edit the `Directory` to ban users or change their organisation.
 
 import { type Caller, defineMachine, Table } from '@quorate/core'
-import { defineService, operationsOf, type User } from '@quorate/server'
+import { defineService, operationsOf, query, type User } from '@quorate/server'
 import { z } from 'zod'
 
 const defaultTokenTtlMs = 3_600_000
@@ -87,7 +87,7 @@ export function createMail({ authenticate }: Directory) {
     machine,
     authenticate,
     commands: { send: 'client' },
-    queries: { keys, costly: consumeCpu },
+    queries: { keys, costly: query(z.void(), consumeCpu, { role: 'reader' }) },
     watches: {
       letters: ({ letters }, _input, caller) => letters.prefix(mailboxPrefix(caller)),
       me: (_state, _input, caller) => caller.name,

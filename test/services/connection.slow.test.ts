@@ -55,14 +55,14 @@ const service = defineService({
     slow: define.command({ ...gated, run: (_, call) => awaitGate().then(() => call.submit.count()) }),
   },
   queries: {
-    total: ({ count }) => count,
-    text: query(z.int(), (_, length) => `x${'😀'.repeat(length / 2)}`),
-    length: query(z.string(), (_, text) => text.length),
+    total: query(z.void(), ({ count }) => count, { role: 'reader' }),
+    text: query(z.int(), (_, length) => `x${'😀'.repeat(length / 2)}`, { role: 'reader' }),
+    length: query(z.string(), (_, text) => text.length, { role: 'reader' }),
     slowRead: define.query({ ...gated, run: () => awaitGate().then(() => 7) }),
   },
   watches: {
-    accounts: ({ accounts }) => accounts,
-    count: ({ count }) => count,
+    accounts: query(z.void(), ({ accounts }) => accounts, { role: 'reader' }),
+    count: query(z.void(), ({ count }) => count, { role: 'reader' }),
     failing: define.watch({
       role: 'client',
       input: z.string(),

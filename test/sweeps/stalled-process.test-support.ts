@@ -6,7 +6,7 @@ import { type EventEmitter, once } from 'node:events'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, MemoryNetwork, Table } from '@quorate/core'
-import { combineServices, defineService, limitGarbage, openNode, operationsOf } from '@quorate/server'
+import { combineServices, defineService, limitGarbage, openNode, operationsOf, query } from '@quorate/server'
 import { z } from 'zod'
 import { createParts } from '../../services/quorate/src/serve.ts'
 
@@ -62,7 +62,10 @@ const notes = defineService({
       run: (_, call) => call.until(({ isOpen }) => isOpen, Boolean),
     }),
   },
-  watches: { table: ({ rows }) => rows, value: ({ rows }) => [...rows.range({ limit: 25 })] },
+  watches: {
+    table: query(z.void(), ({ rows }) => rows, { role: 'reader' }),
+    value: query(z.void(), ({ rows }) => [...rows.range({ limit: 25 })], { role: 'reader' }),
+  },
   events: 'reader',
 })
 

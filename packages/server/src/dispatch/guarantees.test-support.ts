@@ -158,6 +158,7 @@ export const bank = defineService({
   },
   queries: {
     balance: query(accountInput, ({ accounts }, { account }) => accounts.get(account), {
+      role: 'reader',
       names: accountNames,
       result: balance.optional(),
     }),
@@ -223,8 +224,8 @@ const nextBank = defineService({
 const vault = defineService({
   machine,
   commands: { pay: 'client' },
-  queries: { size: () => 0 },
-  watches: { size: () => 0 },
+  queries: { size: query(z.void(), () => 0, { role: 'reader' }) },
+  watches: { size: query(z.void(), () => 0, { role: 'reader' }) },
   events: 'reader',
 })
 

@@ -49,7 +49,8 @@ export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   /**
    * Authenticates the service's own users, whose tokens the group does not know. A user has the role `client`
    * for this service's operations and no access to anything else. Open streams and long polls are
-   * reauthenticated every 10 s. Default: the service has no users.
+   * reauthenticated every 10 s. With this option, each query and watch must take the caller or state a role.
+   * Default: the service has no users.
    */
   readonly authenticate?: Authenticate
 
@@ -312,7 +313,7 @@ const knownOptions: readonly string[] = [
 function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
   checkOptions(definition)
 
-  const { machine, events, userEvents } = definition
+  const { machine, events, userEvents, authenticate } = definition
   const operations = new Map<string, AnyOperation>()
 
   for (const kind of ['commands', 'queries', 'watches'] as const) {
@@ -323,12 +324,34 @@ function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersio
       if (kind === 'queries' && operations.has(`commands/${name}`)) {
         rejectDefinition(`queries.${name} has the name of one of the commands. Rename one`)
       }
-      operations.set(`${kind}/${name}`, expandEntry(machine, kind, name, entry))
+
+      const operation = expandEntry(machine, kind, name, entry)
+      if (authenticate !== undefined) checkOpenToUsers(`${kind}.${name}`, entry, operation)
+      operations.set(`${kind}/${name}`, operation)
     }
   }
 
   if (events !== undefined) operations.set('events', expandEvents(events, userEvents))
   return { ...definition, operations }
+}
+
+/**
+ * Checks that an operation is not open to all users merely by default. Commands and the long form always state
+ * a role.
+ *
+ * `length` stops counting at a default value or a rest parameter. Such a function may well use its caller, but
+ * nothing shows that it does, so it has to state a role.
+ */
+function checkOpenToUsers(path: string, entry: unknown, { hasDefaultRole }: AnyOperation): void {
+  const takesCaller = typeof entry === 'function' && entry.length >= 3
+  if (!hasDefaultRole || takesCaller) return
+
+  rejectDefinition(
+    `${path} neither takes the caller nor states a role, so every user of authenticate would see its result. ` +
+      'Either select what the caller may see, in a function (state, input, caller) without default values or ' +
+      "rest parameters. Or state a role: query(schema, function, { role: 'operator' }) keeps users out, and " +
+      "'reader' admits them all. If there is no input, the schema is z.void()",
+  )
 }
 
 function checkOptions(definition: Partial<ServiceDefinition>): void {

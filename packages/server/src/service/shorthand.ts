@@ -22,7 +22,10 @@ import { isVoid } from './schemas.ts'
 /** The third argument of `query`. */
 export interface QueryRule<Input, Result extends Schema, Kinds extends string>
   extends OperationOptions<Input, Kinds> {
-  /** Lowest role that may call it. Default: `reader`. */
+  /**
+   * Lowest role that may call it. Default: `reader`. With `authenticate`, it is required unless the
+   * function takes the caller.
+   */
   readonly role?: Role
 
   /** The client gets the result as this schema parses it. For the watch of a table, it describes the rows. */

@@ -89,17 +89,26 @@ const service = defineService({
     }),
   },
   watches: {
-    prefix: query(z.string(), ({ flags }, prefix) => flags.prefix(record(prefix))),
-    range: ({ flags }) => flags.range({ from: 'r/2', below: 'r/4' }),
+    prefix: query(z.string(), ({ flags }, prefix) => flags.prefix(record(prefix)), { role: 'reader' }),
+    range: query(z.void(), ({ flags }) => flags.range({ from: 'r/2', below: 'r/4' }), { role: 'reader' }),
     owned: query(z.string(), ({ flags }, owner) => flags.where('owner', owner), {
+      role: 'reader',
       result: flag.pick({ text: true }),
     }),
-    chosen: ({ flags, chosen }) => flags.prefix(chosen),
+    chosen: query(z.void(), ({ flags, chosen }) => flags.prefix(chosen), { role: 'reader' }),
     orgRows: (state, _, { claims }) => state.flags.prefix(`${claims?.org}/`),
     orgText: (state, _, { claims }) => state.flags.get(`${claims?.org}/1`)?.text,
-    limited: ({ flags }) => flags.range({ limit: 1 }) as unknown,
-    sometimes: ({ flags, chosen }) => (chosen === 'nothing' ? null : flags.prefix('s/')) as unknown,
-    orNone: ({ flags, chosen }) => (chosen === 'nothing' ? flags.range({ below: '' }) : flags.prefix('s/')),
+    limited: query(z.void(), ({ flags }) => flags.range({ limit: 1 }) as unknown, { role: 'reader' }),
+    sometimes: query(
+      z.void(),
+      ({ flags, chosen }) => (chosen === 'nothing' ? null : flags.prefix('s/')) as unknown,
+      { role: 'reader' },
+    ),
+    orNone: query(
+      z.void(),
+      ({ flags, chosen }) => (chosen === 'nothing' ? flags.range({ below: '' }) : flags.prefix('s/')),
+      { role: 'reader' },
+    ),
     shown: define.watch({
       role: 'reader',
       input: z.void(),

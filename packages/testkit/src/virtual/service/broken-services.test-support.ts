@@ -6,7 +6,7 @@
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'
-import { defineService } from '@quorate/server'
+import { defineService, query } from '@quorate/server'
 import { z } from 'zod'
 import type { SimulatedCaller } from './options.ts'
 import type { ServiceFault } from './plan.ts'
@@ -88,8 +88,14 @@ const machineV1 = defineMachine({
 const serviceV1 = defineService({
   machine: machineV1,
   commands: { hold: 'client', buy: 'client' },
-  queries: { sold: ({ sold }) => breakIn('queries') ?? sold, unused: () => 0 },
-  watches: { sold: ({ sold }) => breakIn('watches') ?? sold, unused: () => 0 },
+  queries: {
+    sold: query(z.void(), ({ sold }) => breakIn('queries') ?? sold, { role: 'reader' }),
+    unused: query(z.void(), () => 0, { role: 'reader' }),
+  },
+  watches: {
+    sold: query(z.void(), ({ sold }) => breakIn('watches') ?? sold, { role: 'reader' }),
+    unused: query(z.void(), () => 0, { role: 'reader' }),
+  },
   authenticate: (name) => breakIn('authenticate') ?? { name },
   perform: {
     async mail(_seat, { attempt }) {
