@@ -6,6 +6,7 @@ import {
   defineMachine,
   type EntryBody,
   encodeCommand,
+  protocolVersions,
   ReplicatedState,
 } from '@quorate/core/internal/simulation'
 import { createSeat, type Seat, seatKey } from '../support/seats.ts'
@@ -53,7 +54,7 @@ export class BoxOffice {
       participants: [{ ...member, role: 'voter', storeId: 1 as never }],
       members: [member],
       left: [],
-      versions: { protocol: 1, machine: 1, names: [] },
+      versions: { protocol: protocolVersions.highest, machine: 1, names: [] },
       timeMs: 1,
       clocks: [],
       guard: false,

@@ -1,9 +1,8 @@
 // The steps of a rolling upgrade, and the checks that apply to every kind of group.
 
 import type { ReplicaStatus } from '@quorate/core'
+import { protocolVersions } from '@quorate/core/internal/simulation'
 import { equal, is } from 'uvu/assert'
-// biome-ignore lint/style/noRestrictedImports: no entry point exports the protocol versions of a build.
-import { protocolVersions } from '../../packages/core/src/replica/stored/stored-state.ts'
 import { waitForValue } from '../support/wait-until.ts'
 import { type Build, currentBuild } from './builds.ts'
 

@@ -9,6 +9,12 @@ export interface Versions {
   readonly machine: number
 }
 
+/** The protocol versions that this build supports. machine/run/entry-rules.ts says how they differ. */
+export const protocolVersions: { readonly lowest: number; readonly highest: number } = {
+  lowest: 1,
+  highest: 2,
+}
+
 /** The sorted names of one machine version, each with its kind, such as `command 'buy'`. */
 export type Names = readonly string[]
 

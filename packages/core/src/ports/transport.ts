@@ -257,6 +257,9 @@ export interface FailureDetection {
  * that delivers it.
  */
 export interface Transport {
+  /** `'process'` if all nodes live in this process. That affects only the defaults of `openReplica`. */
+  readonly reach?: 'process'
+
   /**
    * Returns the id of this node. Replicas need it before `join`, to lock the vote of the node.
    *

@@ -3,6 +3,7 @@
 // process exits.
 
 import { type Machine, MemoryDisk, MemoryNetwork, type Transport } from '@quorate/core'
+import { isProduction } from '@quorate/core/internal'
 import type { TokenOptions } from '../access/identities.ts'
 import { generateToken } from '../access/tokens.ts'
 import type { Service } from '../service/define-service.ts'
@@ -165,6 +166,7 @@ export class DevGroup<M extends Machine> {
     disk?.crash()
 
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
+      guard: !isProduction(),
       ...options,
       group,
       insecure,

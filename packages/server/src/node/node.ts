@@ -243,6 +243,7 @@ function openNodeReplica(
     policy,
     storage,
     acceptHistory,
+    guard: options.guard,
     history,
     signal,
     clock,

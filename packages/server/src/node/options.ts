@@ -26,6 +26,9 @@ export interface NodeOptions extends AccessOptions {
   /** As in `openReplica`. */
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
 
+  /** As in `openReplica`. */
+  readonly guard?: ReplicaOptions['guard']
+
   /** As in `openReplica`. They become the defaults of the settings `limits.*` and `timeouts.*`. */
   readonly bounds?: Pick<ReplicaOptions, 'limits' | 'timeouts'>
 

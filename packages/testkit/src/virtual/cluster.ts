@@ -26,6 +26,9 @@ export interface VirtualPorts {
 
   /** The process's clock. Use it for the service's own timers, too. */
   readonly clock: Clock
+
+  /** Turns the determinism guard on. */
+  readonly guard: true
 }
 
 export interface VirtualClusterOptions<Service> {
@@ -263,7 +266,7 @@ export class VirtualCluster<
     node.instance = instance
 
     const transport = process.transport(this.network.node(nodeid))
-    this.#options.start({ transport, storage: disk.open(), clock: process }, process).then(
+    this.#options.start({ transport, storage: disk.open(), clock: process, guard: true }, process).then(
       (service) => {
         instance.service = service
       },

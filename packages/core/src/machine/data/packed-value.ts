@@ -2,6 +2,7 @@
 // packed value is a single object however deeply it nests, so it costs the garbage collector almost nothing.
 
 import { freeze } from 'immer'
+import { protectDates } from '../determinism/mutable-values.ts'
 import { decode } from './decode.ts'
 import { tag } from './format.ts'
 
@@ -31,17 +32,16 @@ export class PackedValue {
     return (this.#content as Uint8Array).subarray(this.#start, this.#end)
   }
 
-  /** False if the value certainly has no Date. Finding out does not decode it. */
-  get mayContainDate(): boolean {
-    return this.bytes?.includes(tag.date) ?? true
-  }
-
   /** Replaces the bytes with the frozen value, and returns it. Every call returns the same object. */
   unpack(): unknown {
-    if (this.#end !== unpacked) {
-      this.#content = this.peek()
-      this.#end = unpacked
-    }
+    const { bytes } = this
+    if (bytes === null) return this.#content
+
+    this.#content = this.peek()
+    this.#end = unpacked
+
+    const mayContainDate = bytes.includes(tag.date)
+    if (mayContainDate) protectDates(this.#content)
     return this.#content
   }
 

@@ -37,6 +37,9 @@ export class Walk {
   /** The sum of `estimateBytes` over the values visited so far. */
   bytes = 0
 
+  /** Whether any of them contains a Date. */
+  hasDate = false
+
   readonly #isCopying: boolean
   #low = lowSeed
   #high = highSeed
@@ -170,6 +173,7 @@ export class Walk {
   #visitDate(value: Date): unknown {
     const copy = new Date(value.getTime())
 
+    this.hasDate = true
     this.#hashWord(tag.date)
     this.#hashNumber(copy.getTime())
     this.bytes += collectionBytes

@@ -285,7 +285,7 @@ test("the guard follows the group's setting, not the replica's", () => {
 
 test('the guard is on while initial() runs', () => {
   const late = defineMachine({ name: 'late', version: 1, initial: () => ({ at: Date.now() }), reducers: {} })
-  assert.match(errorOf(() => new ReplicatedState(late)).message, /Date\.now/)
+  assert.match(errorOf(() => new ReplicatedState(late, { guard: true })).message, /Date\.now/)
 })
 
 // Functions of Node's modules

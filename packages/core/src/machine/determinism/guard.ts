@@ -11,6 +11,7 @@
 import { QuorateError } from '../../errors.ts'
 import { createGlobalTraps, type Trap } from './global-traps.ts'
 import { installModuleTraps } from './module-traps.ts'
+import { acceptSharedObjects } from './shared-objects.ts'
 
 /** Builds the error message for a forbidden call. `hint` says what a reducer should do instead. */
 type Explain = (call: string, hint: string) => string
@@ -41,6 +42,7 @@ let hasModuleTraps = false
 export function runMachine<T>(guard: boolean, run: () => T): T {
   const wasInMachine = isMachineRunning
   isMachineRunning = true
+  if (!wasInMachine) acceptSharedObjects()
 
   try {
     return guard ? runGuarded(run) : run()

@@ -143,7 +143,7 @@ test('mutated dates are detected in a restored state', () => {
   )
 })
 
-test('without the guard, mutations are not detected', () => {
+test('without the guard, mutated bytes are not detected', () => {
   const replicated = startScribe(false)
 
   replicated.apply(2, commands([['write', 'index']]), incarnation(1))
@@ -222,7 +222,7 @@ const calendar = defineMachine({
 function createCalendars(guard: boolean) {
   const fill = (guardAtFirst: boolean) => {
     const replicated = new ReplicatedState(calendar, { guard: guardAtFirst })
-    replicated.apply(1, view({ participants: [member(1)], guard: guardAtFirst }), incarnation(1))
+    replicated.apply(1, view({ participants: [member(1)], guard: guardAtFirst, protocol: 1 }), incarnation(1))
     replicated.apply(2, commands([['fill']]), incarnation(1))
     return replicated
   }
@@ -232,7 +232,7 @@ function createCalendars(guard: boolean) {
     return replicated
   }
   const startEpoch = (replicated: ReturnType<typeof fill>) => {
-    replicated.apply(3, view({ participants: [member(1)], guard }), incarnation(1))
+    replicated.apply(3, view({ participants: [member(1)], guard, protocol: 1 }), incarnation(1))
     return replicated
   }
 
@@ -262,7 +262,7 @@ test('under the guard, every setter of every Date in the state throws for a read
   }
 })
 
-test("only the epoch's guard decides whether a reducer's write to a Date fails", () => {
+test("under protocol 1, only the epoch's guard decides whether a reducer's write to a Date fails", () => {
   for (const guard of [true, false]) {
     for (let position = 0; position < dateCount; position++) {
       for (const [origin, replicated] of createCalendars(guard)) {

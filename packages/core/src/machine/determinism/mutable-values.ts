@@ -1,29 +1,35 @@
-// Under the determinism guard, a reducer fails if it modifies a Date or Uint8Array of the state in place. We
-// call these objects mutables, because they cannot be frozen. Without the guard, such a write is not undone
-// when the command is rejected. It can even happen twice, because if several commands share a draft and one
-// is rejected, the commands before it run again.
+// Protects the state's *mutables*, which are its dates and byte arrays, because they cannot be frozen. A
+// reducer's write to one would not be undone when the command is rejected. It could even happen twice, because
+// if several commands share a draft and one is rejected, the commands before it run again. A reader's write
+// would change the state of only its own replica.
 //
-// To detect writes, we back up each mutable before a reducer receives it, and compare the two when the
-// reducer finishes. A reducer can receive a mutable in two ways:
+// To detect a reducer's writes, we back up a mutable before it can change, and compare the two when the
+// reducer finishes. Whether a write fails must depend on the log alone, and not on how a replica got its state.
+//
+// **Dates are always protected.** Each Date gets its own setters as it enters the state, from a reducer or from
+// a snapshot. They throw for a reader, and back the Date up for the machine.
+//
+// **Byte arrays are protected only under the guard,** and only from the machine. An assignment to an index
+// cannot be intercepted, so we have to copy every array that a reducer receives. There are two ways to get one:
 // - From the draft. Immer looks up the `immerable` symbol on every object that it hands out, so the state's
 //   mutables have a getter for it. Other mutables, such as those in the input, may be changed freely.
 // - From a table, which calls `backUpMutables` on the values that it returns.
 //
 // The check misses a byte array that a reducer obtains through immer's `original()`.
-//
-// A reader must not modify a mutable either, because it would change the state of only its own replica. We
-// cannot tell when a reader has finished, so each Date of the state gets its own setters, which throw unless
-// the machine is running. They never throw for the machine, because they stay when the guard is turned off,
-// whereas a replica that restores a snapshot at that point does not get them. Byte arrays have no such
-// protection, because an assignment to an index cannot be intercepted.
 
 import { immerable } from 'immer'
 import { isInMachine } from './guard.ts'
 
 type Mutable = Date | Uint8Array
 
-/** The backup of each mutable that the running reducer has received, or `null` outside `forbidWrites`. */
-let activeBackups: Map<Mutable, Mutable> | null = null
+/** The mutables that a reducer must not modify. */
+type Scope = 'dates' | 'dates and bytes'
+
+/** `null` outside `forbidWrites`. */
+let activeScope: Scope | null = null
+
+/** The backup of each mutable that the running reducer may have modified. */
+const backups = new Map<Mutable, Mutable>()
 
 const backUpOnAccess: PropertyDescriptor = {
   get(this: Mutable) {
@@ -36,21 +42,25 @@ const backUpOnAccess: PropertyDescriptor = {
 }
 
 /**
- * The frozen mutables of all states. They cannot get the getter, so we back them up before every reducer.
+ * The frozen mutables of all states. They cannot get our properties, so we back them up before every reducer.
  * Ignoring them would let replicas diverge, because a snapshot restores them unfrozen.
  */
 const frozenMutables = new Set<WeakRef<Mutable>>()
-
-/** The mutables that `registerMutables` has seen. */
-const registered = new WeakSet<Mutable>()
+const isListedAsFrozen = new WeakSet<Mutable>()
 
 type SetterName = Extract<keyof Date, `set${string}`>
 
 const setterNames = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith('set'))
 
-/** They are not enumerable, so that a protected Date still equals an ordinary one. */
+/**
+ * They are not enumerable, so that a protected Date still equals an ordinary one. They are getters, because V8
+ * then stores them once for all dates.
+ */
 const protectedSetters: PropertyDescriptorMap = Object.fromEntries(
-  setterNames.map((name) => [name, { value: createProtectedSetter(name as SetterName), configurable: true }]),
+  setterNames.map((name) => {
+    const setter = createProtectedSetter(name as SetterName)
+    return [name, { get: () => setter, configurable: true }]
+  }),
 )
 
 function createProtectedSetter(name: SetterName) {
@@ -62,70 +72,68 @@ function createProtectedSetter(name: SetterName) {
       )
     }
 
-    // A migration gets the old state without a draft, so nothing else has backed up this Date.
-    backUpMutables(this)
+    if (activeScope !== null) backUp(this)
     return Reflect.apply(Date.prototype[name], this, args)
   }
 }
 
-/**
- * Marks the mutables in `value` as belonging to a state, so that they are backed up when a draft hands them
- * out, and protects its dates from readers. It does not look into tables.
- */
-export function registerMutables(value: unknown): void {
-  forEachMutable(value, (mutable) => {
-    if (registered.has(mutable)) return
-    registered.add(mutable)
-
-    const hasGetter = Reflect.defineProperty(mutable, immerable, backUpOnAccess)
-    if (!hasGetter) frozenMutables.add(new WeakRef(mutable))
-
-    protectDates(mutable)
-  })
-}
-
-/** Protects the dates in `value` from readers, except for frozen ones. */
+/** Gives the dates in `value` the protected setters. It does not look into tables. */
 export function protectDates(value: unknown): void {
   forEachMutable(value, (mutable) => {
-    const canProtect = mutable instanceof Date && Object.isExtensible(mutable)
-    if (canProtect) Object.defineProperties(mutable, protectedSetters)
+    if (mutable instanceof Date && !Object.hasOwn(mutable, 'setTime'))
+      addProperties(mutable, protectedSetters)
   })
 }
 
-/** Must be called before a reducer receives `value` from the state. Does nothing outside `forbidWrites`. */
-export function backUpMutables(value: unknown): void {
-  const backups = activeBackups
-  if (backups === null) return
-
+/** Lets the guard back up the mutables in `value` when a draft hands them out. It does not look into tables. */
+export function registerMutables(value: unknown): void {
   forEachMutable(value, (mutable) => {
-    if (!backups.has(mutable)) backups.set(mutable, clone(mutable))
+    if (!Object.hasOwn(mutable, immerable)) addProperties(mutable, { [immerable]: backUpOnAccess })
   })
 }
 
-function backUpFrozenMutables(): void {
+function addProperties(mutable: Mutable, properties: PropertyDescriptorMap): void {
+  if (Object.isExtensible(mutable)) {
+    Object.defineProperties(mutable, properties)
+  } else if (!isListedAsFrozen.has(mutable)) {
+    isListedAsFrozen.add(mutable)
+    frozenMutables.add(new WeakRef(mutable))
+  }
+}
+
+/** Must be called before a reducer receives `value` from the state. Does nothing without the guard. */
+export function backUpMutables(value: unknown): void {
+  if (activeScope === 'dates and bytes') forEachMutable(value, backUp)
+}
+
+function backUp(mutable: Mutable): void {
+  if (!backups.has(mutable)) backups.set(mutable, clone(mutable))
+}
+
+function backUpFrozenMutables(scope: Scope): void {
   for (const reference of frozenMutables) {
     const mutable = reference.deref()
     if (mutable === undefined) frozenMutables.delete(reference)
-    else backUpMutables(mutable)
+    else if (mutable instanceof Date || scope === 'dates and bytes') backUp(mutable)
   }
 }
 
 /** Runs a reducer. If it modifies any of the state's mutables, restores them and throws a `TypeError`. */
-export function forbidWrites<T>(reducer: () => T): T {
-  const backups = new Map<Mutable, Mutable>()
-  activeBackups = backups
-  backUpFrozenMutables()
+export function forbidWrites<T>(scope: Scope, reducer: () => T): T {
+  activeScope = scope
+  backUpFrozenMutables(scope)
 
   try {
     return reducer()
   } finally {
-    activeBackups = null
-    undoAndRejectWrites(backups)
+    activeScope = null
+    if (backups.size > 0) undoAndRejectWrites()
   }
 }
 
-function undoAndRejectWrites(backups: ReadonlyMap<Mutable, Mutable>): void {
+function undoAndRejectWrites(): void {
   const modified = [...backups].filter(([value, backup]) => !isEqual(value, backup))
+  backups.clear()
   if (modified[0] === undefined) return
 
   for (const [value, backup] of modified) restore(value, backup)
@@ -171,7 +179,7 @@ function isEqual(value: Mutable, backup: Mutable): boolean {
 }
 
 function restore(value: Mutable, backup: Mutable): void {
-  if (value instanceof Date) value.setTime((backup as Date).getTime())
+  if (value instanceof Date) Date.prototype.setTime.call(value, (backup as Date).getTime())
   else value.set(backup as Uint8Array)
 }
 

@@ -24,8 +24,9 @@ import { estimateBytes, estimateGrowth } from '../data/size.ts'
 import type { Machine } from '../define/machine.ts'
 import { isReservedCode } from '../define/rejections.ts'
 import type { ResetSetting } from '../define/settings/schema.ts'
-import { failOnViolation, isGuarded } from '../determinism/guard.ts'
-import { forbidWrites, registerMutables } from '../determinism/mutable-values.ts'
+import { callChecked } from '../determinism/checked-call.ts'
+import { isGuarded } from '../determinism/guard.ts'
+import { protectDates, registerMutables } from '../determinism/mutable-values.ts'
 import { fromPrerelease } from '../state/prerelease-state.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { StateTables } from '../tables/state-tables.ts'
@@ -108,9 +109,16 @@ export class ApplicationState {
     return bytes
   }
 
-  /** Replaces the state with the initial state of `machine`. */
-  begin(machine: Machine): void {
-    this.#checkAndReplace(this.#tables.adopt(machine.functions.initial(), 'The initial state'))
+  /**
+   * Replaces the state with the initial state of `machine`.
+   *
+   * @param context the group's first entry. Without it, the state only stands in until that entry
+   */
+  begin(machine: Machine, context?: EntryContext): void {
+    const createState = () => machine.functions.initial()
+    const state = context === undefined ? createState() : callChecked(context, createState)
+
+    this.#checkAndReplace(this.#tables.adopt(state, 'The initial state'))
     this.#machine = machine
   }
 
@@ -147,7 +155,7 @@ export class ApplicationState {
       try {
         const draft = immer.createDraft(this.#state)
         context.beginCall(index, 'onMembership')
-        this.#callMachine(() => onMembership(draft, change, context))
+        this.#callMachine(context, () => onMembership(draft, change, context))
         context.endCall()
         this.#commitDraft(draft)
       } catch (thrown) {
@@ -158,10 +166,9 @@ export class ApplicationState {
     }
   }
 
-  /** Call this when the determinism guard starts, so that it watches the state's dates and byte arrays. */
+  /** Call this when the determinism guard starts, so that it watches the state's byte arrays. */
   startGuard(): void {
     registerMutables(this.#state)
-    for (const tree of this.#trees) tree.protectAllDates()
   }
 
   /** Fills this empty state by migrating the previous version's state, as readers see it. */
@@ -172,7 +179,7 @@ export class ApplicationState {
     // One entry can run several migrations. Using the version as the call's index gives each of them
     // different random numbers.
     context.beginCall(this.#machine.version, 'migrate')
-    const migrated = this.#callMachine(runMigration, { mayCreateTables: true })
+    const migrated = this.#callMachine(context, runMigration, { mayCreateTables: true })
     context.endCall()
 
     checkIsState(migrated)
@@ -320,7 +327,7 @@ export class ApplicationState {
     const mustNotGrow = !context.callLimits.mayGrow && context.isMemoryFull
     const checkGrowth = mustNotGrow ? this.#createGrowthCheck(draft, context, commands.freedBytes) : null
 
-    const result = this.#callMachine(() => reducer(draft, commands.input, context))
+    const result = this.#callMachine(context, () => reducer(draft, commands.input, context))
     const response = toResultResponse(result, name)
 
     context.callLimits.checkAfterCall(commands)
@@ -363,10 +370,9 @@ export class ApplicationState {
     return reducers.get(name) ?? builtInCommands.get(name)
   }
 
-  /** Runs application code with write access to tables, and with the determinism checks if they are on. */
-  #callMachine<T>(run: () => T, options?: { readonly mayCreateTables: boolean }): T {
-    const runJournaled = () => this.#tables.journal.run(run, options)
-    return isGuarded() ? failOnViolation(() => forbidWrites(runJournaled)) : runJournaled()
+  /** Runs application code with write access to tables, and with the determinism checks. */
+  #callMachine<T>(context: EntryContext, run: () => T, options?: { readonly mayCreateTables: boolean }): T {
+    return callChecked(context, () => this.#tables.journal.run(run, options))
   }
 
   /** Finishes a draft, validates the result and makes it the current state. */
@@ -397,6 +403,7 @@ export class ApplicationState {
     checkIsState(state)
     this.#state = freeze(state as object, true)
     this.#trees = this.#tables.listTrees(this.#state)
+    protectDates(this.#state)
     if (isGuarded()) this.startGuard()
   }
 }

@@ -4,16 +4,38 @@
 
 import type { GroupId } from '../../model/group.ts'
 import { isPrerelease } from '../../model/prerelease.ts'
+import type { Versions } from '../../model/versions.ts'
 
 export interface EntryRules {
   /** Whether a timer that no user caused may start effects beyond `effectsMax` (call-limits.ts). */
   readonly timersExceedEffectsMax: boolean
+
+  /** Whether `Date.now` and `Math.random` are deterministic while the guard is off (substitutes.ts). */
+  readonly substitutesGlobals: boolean
+
+  /** Whether a write to a Date of the state fails its call while the guard is off (mutable-values.ts). */
+  readonly dateWritesFail: boolean
+
+  /** Whether a write to an object such as `Object.prototype` fails its call (shared-objects.ts). */
+  readonly sharedWritesFail: boolean
 }
 
-const prerelease: EntryRules = { timersExceedEffectsMax: false }
+const prerelease: EntryRules = {
+  timersExceedEffectsMax: false,
+  substitutesGlobals: false,
+  dateWritesFail: false,
+  sharedWritesFail: false,
+}
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
+const protocol2: EntryRules = {
+  ...protocol1,
+  substitutesGlobals: true,
+  dateWritesFail: true,
+  sharedWritesFail: true,
+}
 
-/** Returns the rules for the next entry, given what the last VIEW entry before it has recorded. */
-export function findEntryRules({ id }: { readonly id: GroupId | null }): EntryRules {
-  return isPrerelease(id) ? prerelease : protocol1
+/** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */
+export function findEntryRules(id: GroupId | null, { protocol }: Versions): EntryRules {
+  if (isPrerelease(id)) return prerelease
+  return protocol < 2 ? protocol1 : protocol2
 }

@@ -6,14 +6,14 @@
 // example, it does not replace a draft that a reducer has put into a frozen object.
 //
 // Since the walk visits every new object, it also adopts objects from other realms (see ../../realms.ts) and
-// registers dates and byte arrays with the determinism guard.
+// protects dates and byte arrays from writes (../determinism/mutable-values.ts).
 
 import { QuorateError } from '../../errors.ts'
 import { adopt, localPrototype } from '../../realms.ts'
 import { describeInstance, describePath } from '../data/describe.ts'
 import { depthMax } from '../data/format.ts'
 import { isGuarded } from '../determinism/guard.ts'
-import { registerMutables } from '../determinism/mutable-values.ts'
+import { protectDates, registerMutables } from '../determinism/mutable-values.ts'
 import { Table } from '../tables/table.ts'
 
 const sparseArrayMessage =
@@ -67,6 +67,7 @@ function checkObject(value: object, before: unknown): void {
       break
     case Date.prototype:
       checkNoProperties(value)
+      protectDates(value)
       registerWithGuard(value)
       break
     case Uint8Array.prototype:

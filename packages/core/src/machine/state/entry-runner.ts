@@ -177,7 +177,7 @@ export class EntryRunner {
 
     const isNewGroup = oldVersion === 0
     if (isNewGroup) {
-      this.#application.begin(findVersion(this.#machine, version))
+      this.#application.begin(findVersion(this.#machine, version), this.#context)
     } else {
       // The state was migrated before the entry started, so all that is left is to record the call.
       this.#history?.recordCalls(this.#context, encodeCommand('migrate', { from: oldVersion, to: version }))

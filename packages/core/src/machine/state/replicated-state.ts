@@ -114,7 +114,7 @@ export class ReplicatedState<State = unknown> {
   #checkpoint: Checkpoint | null = null
 
   constructor(machine: Machine<State>, options: ReplicatedStateOptions = {}) {
-    const { guard = guardByDefault(), history = null } = options
+    const { guard = false, history = null } = options
     this.#machine = machine
     this.#history = history
     this.#group = emptyGroupState(guard)
@@ -331,7 +331,10 @@ export class ReplicatedState<State = unknown> {
     const { group, application } = restoreGroupState(this.#machine, decoder.finish())
     const machine = findVersion(this.#machine, group.versions.machine)
 
-    runMachine(group.guard, () => this.#application.restore(application, machine))
+    // The guard stays off, because rows may have been indexed without it. A trap in an index function would
+    // make this snapshot unreadable for good.
+    runMachine(false, () => this.#application.restore(application, machine))
+    if (group.guard) this.#application.startGuard()
     this.#application.finalize()
 
     this.#group = group
@@ -431,6 +434,9 @@ export class ReplicatedState<State = unknown> {
       firstRevision = revision + 1
     }
 
+    // New rules start after their VIEW entry, except in the first entry of all, which has no earlier rules.
+    const { versions } = group.id === null && body.type === 'view' ? body : group
+
     const { timers, effects, metadata, limits } = group
     return {
       index,
@@ -443,7 +449,7 @@ export class ReplicatedState<State = unknown> {
       effects,
       metadata,
       limits,
-      rules: findEntryRules(group),
+      rules: findEntryRules(group.id, versions),
       application: this.#application,
     }
   }
@@ -496,11 +502,6 @@ export class ReplicatedState<State = unknown> {
       { cause },
     )
   }
-}
-
-/** Returns whether the determinism guard is on when no option says otherwise. */
-export function guardByDefault(): boolean {
-  return process.env['NODE_ENV'] !== 'production'
 }
 
 function encodeToEnd(encoder: ChunkEncoder): Uint8Array {

@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
 import { noTimeOfDay } from '../../model/time-of-day.ts'
+import { noVersions } from '../../model/versions.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import { defaultMachineLimits } from '../define/limits.ts'
@@ -11,7 +12,6 @@ import { Ledger, one } from '../ledger.test-support.ts'
 import { commands, startedState, tick } from '../machine.test-support.ts'
 import { EntryContext } from '../run/context.ts'
 import { findEntryRules } from '../run/entry-rules.ts'
-import { emptyGroupState } from './group-state.ts'
 import { MetadataRecords } from './metadata.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { type Timer, Timers } from './timers.ts'
@@ -139,7 +139,7 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     timers,
     effects: new Effects(),
     limits: defaultMachineLimits,
-    rules: findEntryRules(emptyGroupState(false)),
+    rules: findEntryRules(null, noVersions),
     seed: 1,
     revision: 0,
     application: { bytes: 0, functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },

@@ -124,7 +124,7 @@ test('the encoded form of a snapshot without tables has not changed', () => {
     reducers: {},
   })
 
-  const replicated = startedState(machine)
+  const replicated = startedState(machine, { protocol: 1 })
   assert.is(hex(replicated.snapshot()), tableless)
 
   const restored = new ReplicatedState(machine)

@@ -9,7 +9,6 @@ import { PackedValue } from '../data/packed-value.ts'
 import { rowBytes } from '../data/size.ts'
 import { BTree, compareKeys, countBelow, diffTrees } from '../data/sorted-tree.ts'
 import { Walk, walkAll } from '../data/walk.ts'
-import { isGuarded } from '../determinism/guard.ts'
 import { protectDates } from '../determinism/mutable-values.ts'
 import { EntryHash } from './entry-hash.ts'
 import {
@@ -195,15 +194,7 @@ export class TableTree {
 
     this.#store(key, value)
     if (move !== null) this.#indexes?.move(move)
-    if (isGuarded()) protectDates(value)
-  }
-
-  /** Protects the dates in all values from readers. Under the guard, `set` does this for each new value. */
-  protectAllDates(): void {
-    for (const [, stored] of this.#tree.entries(undefined, [])) {
-      const canStayPacked = stored instanceof PackedValue && !stored.mayContainDate
-      if (!canStayPacked) protectDates(fromStored(stored))
-    }
+    if (walk.hasDate) protectDates(value)
   }
 
   /** Returns whether the key existed. */
@@ -248,6 +239,8 @@ export class TableTree {
 
   /** Adds the next entry of a saved table, which `hash` and `entryBytes` already include. */
   append(key: string, value: unknown): void {
+    // A packed value protects its dates when it is unpacked.
+    if (!(value instanceof PackedValue)) protectDates(value)
     this.#store(key, value)
   }
 

@@ -6,7 +6,6 @@ import { checkChoice, failOnProblem, namesOf, nodeListProblem, unknownName } fro
 import { badOption } from '../../errors.ts'
 import type { Machine } from '../../machine/define/machine.ts'
 import { defaultHistoryLimits, type HistoryLimits, HistoryLog } from '../../machine/history/history-log.ts'
-import { guardByDefault } from '../../machine/state/replicated-state.ts'
 import { checkGroupName, type QuorumPolicy, type VoterSet } from '../../model/group.ts'
 import type { Role } from '../../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
@@ -17,6 +16,7 @@ import { checkSignalOption } from '../calls/call-options.ts'
 import type { Overload } from '../calls/submissions.ts'
 import { type Changes, changeBounds, mergeNumbers } from './change-bounds.ts'
 import { systemClock } from './clock.ts'
+import { isDeveloping, isProduction } from './environment.ts'
 
 /** Options of {@link openReplica}. */
 export interface ReplicaOptions<M extends Machine = Machine> {
@@ -91,7 +91,8 @@ export interface ReplicaOptions<M extends Machine = Machine> {
 
   /**
    * Whether using clocks, randomness or I/O inside the machine throws an error. The group uses the setting of
-   * the replica that started its current epoch. Default: `true`, unless NODE_ENV is `production`.
+   * the replica that started its current epoch. Use it only for development. Default: `true` if NODE_ENV is
+   * `development` or `test`, and outside production on a `MemoryNetwork` without `storage`.
    */
   readonly guard?: boolean | undefined
 
@@ -122,6 +123,10 @@ export interface CompleteOptions extends ReplicaBounds {
   readonly overload: Overload
   readonly history: HistoryLog | null
   readonly guard: boolean
+
+  /** Whether the errors of calls get their caller's stack, which slows every call down. */
+  readonly tracesCallers: boolean
+
   readonly acceptHistory: number | undefined
   readonly signal: AbortSignal | undefined
 }
@@ -213,7 +218,7 @@ function checkPositiveInteger(name: string, value: number | undefined): void {
 
 /** Fills in the defaults for options that `checkOptions` has accepted. */
 export async function completeOptions(options: ReplicaOptions): Promise<CompleteOptions> {
-  const { machine, transport, role, overload = 'wait', guard = guardByDefault(), signal } = options
+  const { machine, transport, role, overload = 'wait', signal } = options
 
   const nodeids = options.voters === undefined ? await readConfiguredNodes(transport) : options.voters
   const voters = createVoterSet(nodeids, options)
@@ -224,7 +229,8 @@ export async function completeOptions(options: ReplicaOptions): Promise<Complete
     transport,
     role,
     overload,
-    guard,
+    guard: options.guard ?? isDeveloping(transport, options.storage),
+    tracesCallers: options.guard ?? !isProduction(),
     signal,
     voters,
     votersMax: options.votersMax,

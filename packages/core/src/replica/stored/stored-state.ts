@@ -15,16 +15,13 @@ import { checkNames, listNames, listVersions, lowestVersion } from '../../machin
 import { checkVersion } from '../../machine/state/group-state.ts'
 import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { Index, ViewBody } from '../../model/entry.ts'
-import type { Versions } from '../../model/versions.ts'
+import { protocolVersions, type Versions } from '../../model/versions.ts'
 import type { StorageOwner, Stored } from '../../ports/storage.ts'
 import type { StoredState } from '../../protocol/state.ts'
 import { isView } from '../../wire/entry-bytes.ts'
 import type { MachineVersions } from '../../wire/messages.ts'
 import type { LoadedState } from '../loop/loop-storage.ts'
 import { badOpenOption } from '../open/options.ts'
-
-/** The protocol versions that this build supports. */
-export const protocolVersions = { lowest: 1, highest: 1 }
 
 /** Returns the versions of the machine that this build supports. */
 export function machineVersions(machine: Machine): MachineVersions {

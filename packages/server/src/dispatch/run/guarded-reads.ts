@@ -2,7 +2,7 @@
 // when the state that they read changes, so a result that depended on the clock would silently go stale.
 
 import { QuorateError } from '@quorate/core'
-import { guardByDefault, runGuarded } from '@quorate/core/internal'
+import { isProduction, runGuarded } from '@quorate/core/internal'
 import { ServiceBug } from '../../errors.ts'
 
 const explainForbiddenCall = (call: string): string =>
@@ -14,7 +14,7 @@ const explainForbiddenCall = (call: string): string =>
  * `production`.
  */
 export function guardRead<State, T>(name: string, select: (state: State) => T): (state: State) => T {
-  if (!guardByDefault()) return select
+  if (isProduction()) return select
 
   return (state) => {
     try {

@@ -11,7 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Change } from '@quorate/client'
-import { guardByDefault, type Selection } from '@quorate/core/internal'
+import { isProduction, type Selection } from '@quorate/core/internal'
 
 type Show = (row: unknown, key: string, state: unknown) => unknown
 
@@ -29,7 +29,7 @@ export class ShownRows {
   /** Identifies everything that `show` may depend on, apart from its arguments. */
   readonly id: string
 
-  readonly #isGuarded = guardByDefault()
+  readonly #isGuarded = !isProduction()
 
   constructor(show: Show, id: string) {
     this.show = show

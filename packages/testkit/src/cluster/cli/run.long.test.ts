@@ -30,6 +30,18 @@ function isRunning(pid: string): boolean {
   }
 }
 
+test('the command runs with NODE_ENV=development, unless the variable is set', async () => {
+  for (const value of [undefined, 'production']) {
+    delete process.env['NODE_ENV']
+    if (value !== undefined) process.env['NODE_ENV'] = value
+
+    await using terminal = start('sh', '-c', 'echo "mode $NODE_ENV"').terminal
+
+    is(await terminal.expect(/^1\| mode (\w*)\n/m), value ?? 'development')
+  }
+  delete process.env['NODE_ENV']
+})
+
 test('a node can be killed, restarted and inspected, and Ctrl-C leaves nothing running', async () => {
   // Like tsx, this script does its work in a child process.
   const script = join(temporaryFolder('cluster-cli'), 'work.sh')

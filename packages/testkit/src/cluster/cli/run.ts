@@ -24,6 +24,7 @@ Example: quorate-cluster tsx replica.ts
 
 Each node runs in its own folder, DIR/node1 to DIR/node3, which is kept for the next run. An argument that names
 a file in the current folder is passed as an absolute path. The nodes can reach only each other.
+NODE_ENV defaults to development, which turns the determinism guard on.
 
 ${instructions}
 

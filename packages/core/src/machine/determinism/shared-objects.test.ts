@@ -1,0 +1,121 @@
+// Needs its own process: if a test fails, it leaves `Object` and its prototype modified.
+
+import { test } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { defineMachine } from '../define/define-machine.ts'
+import { resultsOf, startGroup } from './unguarded.test-support.ts'
+
+type Boards = Record<string, Record<string, unknown>>
+
+let library = (): void => {}
+
+const machine = defineMachine({
+  name: 'boards',
+  version: 1,
+  initial: () => ({ boards: {} as Boards, writes: 0 }),
+  reducers: {
+    put(state, [board, key]: [string, string]) {
+      state.writes += 1
+      const cards = state.boards[board] ?? {}
+      cards[key] = 'mine'
+      if (!(board in state.boards)) state.boards[board] = cards
+    },
+    putAndReject(state, [board, key]: [string, string], ctx) {
+      Object.assign(state.boards[board] ?? {}, { [key]: 'mine' })
+      throw ctx.rejection('no')
+    },
+    putInLocalObject(_state, [board, key]: [string, string]) {
+      const boards: Boards = {}
+      Object.assign(boards[board] ?? {}, { [key]: 'mine' })
+    },
+    remove({ boards }, [board, key]: [string, string]) {
+      delete boards[board]?.[key]
+    },
+    copy({ boards }, [board, from, to]: [string, string, string]) {
+      const cards = boards[board] ?? {}
+      cards[to] = cards[from]
+    },
+    callLibrary: () => library(),
+  },
+})
+
+const sharedObjects = [Object.prototype, Object, Function.prototype, Object.prototype.toString]
+
+function describeSharedObjects() {
+  return sharedObjects.map((object) => [
+    Object.getPrototypeOf(object),
+    new Map(Object.entries(Object.getOwnPropertyDescriptors(object))),
+  ])
+}
+
+const attacks = [
+  ['put', ['__proto__', 'isAdmin']],
+  ['put', ['__proto__', 'toString']],
+  ['put', ['__proto__', 'value']],
+  ['put', ['__proto__', 'get']],
+  ['put', ['constructor', 'keys']],
+  ['put', ['constructor', 'defineProperty']],
+  ['put', ['constructor', 'getPrototypeOf']],
+  ['put', ['constructor', 'color']],
+  ['put', ['toString', 'call']],
+  ['putAndReject', ['__proto__', 'isAdmin']],
+  ['putInLocalObject', ['__proto__', 'isAdmin']],
+  ['remove', ['constructor', 'keys']],
+  ['remove', ['__proto__', 'valueOf']],
+  ['remove', ['__proto__', '__proto__']],
+  ['copy', ['constructor', 'values', 'keys']],
+] as const
+
+for (const guard of [false, true]) {
+  for (const [name, input] of attacks) {
+    test(`${name} ${input.join('.')} fails and is undone, with the guard ${guard ? 'on' : 'off'}`, () => {
+      const before = describeSharedObjects()
+      const group = startGroup(machine, { guard })
+
+      const applied = group.applyCommands([
+        ['put', ['a', 'x']],
+        [name, input],
+        ['put', ['a', 'y']],
+      ])
+
+      equal(describeSharedObjects(), before)
+      equal(resultsOf(applied), [undefined, 'failed', undefined])
+      match(String(applied.failures[0]?.error), 'use a Map or a table')
+      equal(group.replicated.state, { boards: { a: { x: 'mine', y: 'mine' } }, writes: 2 })
+    })
+  }
+}
+
+test('before protocol version 2, the write is undone too, but the command keeps its outcome', () => {
+  const group = startGroup(machine, { protocol: 1 })
+
+  const applied = group.applyCommands([['put', ['__proto__', 'isAdmin']]])
+
+  is('isAdmin' in {}, false)
+  equal(resultsOf(applied), [undefined])
+  is(group.replicated.state.writes, 1)
+})
+
+test("the application's own additions stay, and fail no command", () => {
+  const group = startGroup(machine)
+
+  Object.assign(Object, { version: 1 })
+  const applied = group.applyCommands([['put', ['a', 'x']]])
+
+  equal(resultsOf(applied), [undefined])
+  is(Reflect.get(Object, 'version'), 1)
+})
+
+test('a library may install a polyfill on first use, which happens on one replica alone', () => {
+  const { entries } = Object
+  const polyfills = { pick: () => 1, entries: (object: object) => entries(object) }
+  library = () => void Object.assign(Object, polyfills)
+
+  const applied = startGroup(machine).applyCommands([['callLibrary'], ['put', ['a', 'x']]])
+
+  equal(resultsOf(applied), [undefined, undefined])
+  is(Reflect.get(Object, 'pick'), polyfills.pick)
+  is(Object.entries, polyfills.entries)
+})
+
+test.run()

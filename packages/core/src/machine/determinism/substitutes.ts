@@ -1,0 +1,60 @@
+// Makes `Date.now()` and `Math.random()` deterministic while a call of the machine runs without the guard.
+// They are the two most common mistakes in a reducer, and would otherwise give each replica another state.
+//
+// Unlike the guard's traps, a substitute never fails. It does not matter, therefore, if only one replica calls
+// it, as a logger may. The `Date` constructor stays, because libraries recognize dates by it. `crypto` stays
+// too, because a predictable secret would be worse than replicas that notice that their states differ.
+
+/** The values of one call, which are the same on every replica. */
+export interface CallValues {
+  readonly timeOfDay: number
+
+  /** Returns a new generator that does not affect `ctx.random`. */
+  createGlobalRandom(): { fraction(): number }
+}
+
+/** After this many reads in one call, each read adds a millisecond, so that a loop that waits for the clock ends. */
+const constantReadsMax = 1_000_000
+
+// A library may save a substitute when it sets itself up within a call. Outside of calls, it gets these.
+const realNow = Date.now
+const realRandom = Math.random
+
+let call: CallValues | null = null
+let clockReads = 0
+let generator: { fraction(): number } | null = null
+
+function now(): number {
+  if (call === null) return realNow()
+
+  clockReads += 1
+  return call.timeOfDay + Math.max(0, clockReads - constantReadsMax)
+}
+
+function random(): number {
+  if (call === null) return realRandom()
+
+  generator ??= call.createGlobalRandom()
+  return generator.fraction()
+}
+
+/** Runs one call of the machine with the substitutes. `Reflect.set` leaves frozen globals alone. */
+export function withSubstitutes<T>(values: CallValues, run: () => T): T {
+  // Read the originals every time, because a test may have replaced them with fakes.
+  const outerNow = Date.now
+  const outerRandom = Math.random
+
+  call = values
+  clockReads = 0
+  generator = null
+  Reflect.set(Date, 'now', now)
+  Reflect.set(Math, 'random', random)
+
+  try {
+    return run()
+  } finally {
+    Reflect.set(Date, 'now', outerNow)
+    Reflect.set(Math, 'random', outerRandom)
+    call = null
+  }
+}
