@@ -14,7 +14,7 @@ type BankClient = ReturnType<typeof openClient>
 const [url = '', token] = process.argv.slice(2)
 
 function openClient() {
-  return connect<typeof service>(url, { token })
+  return connect<typeof service>(url, { token, allowTokenOverHttp: true })
 }
 
 /** Gives each caller its own client and connection, so that calls cannot be batched into one frame. */

@@ -24,6 +24,9 @@ export const overHttp = { rejectsWebSockets: true }
 /** Empty if Chromium is not installed. */
 const chromiumPath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
 
+/** The name `node.example` lets a test open the page as if from another host. */
+const chromiumArgs = ['--no-sandbox', '--host-resolver-rules=MAP node.example 127.0.0.1']
+
 type AddTest = (name: string, test: uvu.Callback<PageContext>) => void
 
 /** Returns a suite, and the function that adds tests to it. Without a browser, they are skipped. */
@@ -37,7 +40,7 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
   suite.before(async (context) => {
     await build({ root: 'packages/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { log: null, optionsOf: () => ({ storage: undefined }) })
-    context.browser = await chromium.launch({ executablePath: chromiumPath, args: ['--no-sandbox'] })
+    context.browser = await chromium.launch({ executablePath: chromiumPath, args: chromiumArgs })
     context.show = (address, options) => openPage(context, address, options)
   })
 

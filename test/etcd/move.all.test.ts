@@ -168,7 +168,14 @@ test('after the import, both clients follow the store, and the leader keeps its 
 
   await stop(proxy)
   const source = { 'from-etcd': etcdUrl(), 'etcd-user': 'root', 'etcd-password-file': hosts.file('password') }
-  await hosts.quorate('kv', 'import', ...formatFlags(source), '--lease-owner', 'patroni')
+  await hosts.quorate(
+    'kv',
+    'import',
+    ...formatFlags(source),
+    '--lease-owner',
+    'patroni',
+    '--allow-token-over-http',
+  )
   await stop(etcd)
 
   const [url = ''] = hosts.urls

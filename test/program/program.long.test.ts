@@ -63,7 +63,7 @@ test('the command line takes precedence over the environment', async () => {
 
 test('the error about an invalid connection option names the option, variable or file', async () => {
   for (const [environment, args, message] of [
-    [{}, ['--url', 'localhost:8090'], /'localhost:8090' is invalid\. It must be a URL such as http:/],
+    [{}, ['--url', 'localhost:8090'], /'localhost:8090' is invalid\. It must be a URL such as https:/],
     [{ QUORATE_URL: 'x' }, [], /'x' from env 'QUORATE_URL' is invalid/],
     [{}, ['--url', ''], /'' is invalid/],
     [{}, ['--token', 'two words'], /^The access token must be a single word/],

@@ -186,7 +186,16 @@ unlessSample(test)(
 
     await put('before')
     const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
-    using cliWatch = follow(process.execPath, [...quorate, 'kv', 'watch', 'k', '--token', token, ...urls])
+    using cliWatch = follow(process.execPath, [
+      ...quorate,
+      'kv',
+      'watch',
+      'k',
+      '--token',
+      token,
+      '--allow-token-over-http',
+      ...urls,
+    ])
     const curlArgs = [
       '-H',
       `authorization: ${token}`,
@@ -223,7 +232,7 @@ unlessSample(test)(
 unlessSample(test)('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
   // `cat` keeps the command running until the test closes its input. `lock run` must pass on its exit code.
   const script = 'echo runs; cat; exit 5'
-  const options = ['--token', token, '--ttl', '30', '--grace', '1']
+  const options = ['--token', token, '--allow-token-over-http', '--ttl', '30', '--grace', '1']
   const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
   const args = [...quorate, 'lock', 'run', 'held', ...options, ...urls, '--', 'sh', '-c', script]
   const child = cluster.node(3).spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })

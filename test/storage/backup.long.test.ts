@@ -95,7 +95,7 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   const url = `http://${cluster.node(2).address}:8090`
 
   try {
-    await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
+    await run(cluster.node(3), 'backup', file, '--url', url, '--token', token, '--allow-token-over-http')
   } finally {
     // A writer whose client is closed would crash the process and hide why the backup failed.
     stop.abort()
@@ -129,6 +129,7 @@ test('the restored group has every write that was confirmed before the backup st
     `http://${cluster.node(2).address}:8090`,
     '--token',
     token,
+    '--allow-token-over-http',
   )
 
   for (const client of group.clients) {

@@ -19,7 +19,11 @@ interface LockLoad {
 export const quorateDriver: ClientDriver = { connect, extraCommands, isLeader: async () => true }
 
 function clientOptions(address: string) {
-  return { urls: [`http://${address}:${servicePort}`], token: process.env['QUORATE_TOKEN'] }
+  return {
+    urls: [`http://${address}:${servicePort}`],
+    token: process.env['QUORATE_TOKEN'],
+    allowTokenOverHttp: true,
+  }
 }
 
 function connect(address: string, { isProbe = false }: ConnectOptions = {}): StoreClient {

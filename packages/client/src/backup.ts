@@ -16,6 +16,7 @@ export interface BackupOptions extends ClientOptions {
  *
  * @throws {ServiceError} `identity-needed` or `forbidden` if the client is not authenticated as an operator,
  * `unavailable` if no node can respond, or `interrupted` if the node or connection fails during the download
+ * @throws {TypeError} if a URL is invalid, or would expose the token (see `allowTokenOverHttp`)
  */
 export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
   checkSignalOption(options)

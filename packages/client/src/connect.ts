@@ -147,7 +147,8 @@ export interface Connection<Service extends TypedService>
    * `outcome` may be `unknown`. A closed client stays closed.
    *
    * @param token same as the `token` option. With `null`, calls fail immediately with `unauthorized`
-   * @throws {TypeError} if the token cannot be sent. The client is then signed out
+   * @throws {TypeError} if the token is malformed, or a URL would expose it (see `allowTokenOverHttp`). The
+   * client is then signed out
    */
   setToken(token: TokenSource): void
 
@@ -170,7 +171,7 @@ const defaultDeadlineMs = 30_000
  * ```ts
  * import type { service } from './service.ts'
  *
- * await using ipam = connect<typeof service>(['http://10.0.0.1:8080', 'http://10.0.0.2:8080'], { token })
+ * await using ipam = connect<typeof service>(['https://10.0.0.1:8080', 'https://10.0.0.2:8080'], { token })
  * const lease = await ipam.submit.allocate({ pool: 'lan', owner: 'ann' })
  * for await (const changes of ipam.watch.leases()) console.log(changes)
  * ```
@@ -178,7 +179,8 @@ const defaultDeadlineMs = 30_000
  * @param urls the nodes' URLs, nearest first. The client uses the same node until that node stops
  *   responding. In a browser, a URL may be relative
  * @param options `deadlineMs` defaults to 30,000 here
- * @throws {TypeError} if the list is empty, or an entry is not a URL
+ * @throws {TypeError} if the list is empty, an entry is not a URL, or a URL would expose the token (see
+ *   `allowTokenOverHttp`)
  */
 export function connect<Service extends TypedService>(
   urls: string | readonly string[],

@@ -231,7 +231,7 @@ function NodeSelector(): JSX.Element | null {
         }}
       >
         {report.nodes.map(({ node, name, url }) => (
-          <option key={node} value={node} disabled={url === null}>
+          <option key={node} value={node} disabled={url === null || !nodes.canUse(url)}>
             node {node} {name}
           </option>
         ))}

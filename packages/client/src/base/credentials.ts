@@ -2,6 +2,7 @@
 // refreshed while the client is running (C3.2 in docs/internals/calls.md).
 
 import type { TlsOptions } from './channels/transport.ts'
+import { isExposedUrl } from './plain-http.ts'
 
 type Token = string | undefined
 
@@ -12,6 +13,12 @@ export interface CredentialOptions extends TlsOptions {
    * its tokens must belong to one identity.
    */
   readonly token?: Token | (() => Token | Promise<Token>)
+
+  /**
+   * Set to true to send the token to an `http:` URL that is not a loopback address, although anybody on the
+   * network can then read and use it. Default: false, so such a URL needs `https:` or no token.
+   */
+  readonly allowTokenOverHttp?: boolean | undefined
 
   /** Reloads `ca`, `cert` and `key`. Called when a node denies access or cannot be reached. */
   readonly reloadTls?: (() => TlsOptions) | undefined
@@ -46,6 +53,16 @@ export class Credentials {
 
     this.current = { token: initialToken, tls: { ca, cert, key } }
     this.#options = options
+  }
+
+  /** @throws {TypeError} if requests to this URL would expose the token, and that is not allowed */
+  checkDestination(url: URL): void {
+    const hasToken = Boolean(this.#options.token)
+    if (!hasToken || !isExposedUrl(url) || this.#options.allowTokenOverHttp === true) return
+
+    throw new TypeError(
+      `The token would cross the network in clear text to ${url.protocol}//${url.host}. Use an https: URL. If the group has no TLS and you trust the network, set allowTokenOverHttp: true`,
+    )
   }
 
   /** Calls the token function and stores the token. Concurrent callers share its result or error. */

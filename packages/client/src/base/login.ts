@@ -49,7 +49,7 @@ export class Login {
     try {
       this.#nodes = this.#open(token)
     } catch (error) {
-      // A malformed token must not leave the previous user logged in.
+      // A rejected token must not leave the previous user logged in.
       this.#nodes = this.#open(null)
       throw error
     } finally {

@@ -109,7 +109,8 @@ export class Nodes {
    * @param urls an entry can also be an existing `Node`, whose connection is then shared
    * @param defaultDeadlineMs default for `deadlineMs`. Unlike that option, it does not affect the default for
    * `outageDeadlineMs`
-   * @throws {TypeError} if the list is empty, contains an invalid URL, or mixes sockets with other URLs
+   * @throws {TypeError} if the list is empty, mixes sockets with other URLs, or has a URL that is invalid or
+   * would expose the token
    * @throws {ServiceError} `bad-request` if a duration is out of range
    */
   constructor(urls: readonly (string | Node)[], options: NodesOptions, defaultDeadlineMs = 10_000) {

@@ -48,7 +48,7 @@ const jobsPerPage = 1_000
  * a change to the next one, and the group applies it only once.
  *
  * ```ts
- * await using client = new JobClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
+ * await using client = new JobClient({ urls: ['https://10.0.0.1:8090', 'https://10.0.0.2:8090'] })
  * await client.put('backup', { cron: '0 2 * * *', command: 'pg_dump -f /backup/db.sql' })
  * const [run] = await client.run('backup')
  * for await (const event of client.follow(run)) console.log(event)

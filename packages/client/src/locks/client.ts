@@ -29,7 +29,7 @@ import { type CampaignOptions, LockSession, type SessionOptions, timeoutError } 
  * - `too-many-…`: a limit of the service is reached; the message names it.
  *
  * ```ts
- * await using client = new LockClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
+ * await using client = new LockClient({ urls: ['https://10.0.0.1:8090', 'https://10.0.0.2:8090'] })
  * await using lock = await client.acquire('reports/daily')
  * await write(report, { token: lock.token, signal: lock.signal })
  * ```

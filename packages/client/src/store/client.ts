@@ -30,7 +30,7 @@ export interface DryRunOptions {
  * client sends a change to the next one, and the group applies it only once.
  *
  * ```ts
- * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
+ * await using client = new StoreClient({ urls: ['https://10.0.0.1:8090', 'https://10.0.0.2:8090'] })
  * const revision = await client.put('app/size', '10')
  * await client.put('app/size', '20', { condition: revision })
  * ```

@@ -1,5 +1,6 @@
 // Tests which node the page uses and what it tells its user. Failover itself is tested in `@quorate/client`.
 
+import dns from 'node:dns'
 import { once } from 'node:events'
 import type { Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -26,7 +27,10 @@ const stream =
 
 const servers: Server[] = []
 
+const { lookup } = dns
+
 test.after.each(() => {
+  Object.assign(dns, { lookup })
   for (const server of servers.splice(0)) server.close().closeAllConnections()
 })
 
@@ -200,6 +204,39 @@ test('changing a per-node setting does not fail over, and needs no cluster time'
   await requests.submit(({ admin }) => admin.submit.unsetSetting({ name: 'x', node: 1 }), a)
 
   equal(requested, ['a/commands/admin/unsetSetting', 'a/commands/admin/unsetSetting'])
+})
+
+/** Gives a node a name that looks like another host, but still resolves to the loopback address. */
+function toRemoteUrl(url: string): string {
+  const lookupLoopback = (_host: string, options: dns.LookupOptions, callback: () => void) =>
+    lookup('127.0.0.1', options, callback)
+  Object.assign(dns, { lookup: lookupLoopback })
+
+  return url.replace('127.0.0.1', 'node.example')
+}
+
+test('a page that was opened over plain HTTP from another host uses its token, and fails over', async () => {
+  const { a, b } = await startNodes({ a: [dead], b: [succeedWith('from b')] })
+  const requests = new Requests(toRemoteUrl(a), 'secret')
+  requests.setFallbacks([toRemoteUrl(b)])
+
+  is(await get(requests), 'from b')
+})
+
+test('any other page keeps its token from nodes on other hosts without TLS', async () => {
+  const { requests, requested, a, b } = await startNodes({ a: [dead], b: [succeedWith('from b')] })
+  requests.setFallbacks([toRemoteUrl(b)])
+
+  // Without a token, there is nothing to protect.
+  is(await get(requests), 'from b')
+  requested.length = 0
+
+  requests.authenticate('secret')
+  requests.switchTo(toRemoteUrl(b))
+  const { code } = await catchError(get(requests))
+
+  equal([code, requests.url.value], ['unavailable', a])
+  equal(new Set(requested), new Set(['a/queries/store/get']))
 })
 
 test.run()

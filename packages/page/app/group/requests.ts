@@ -13,7 +13,7 @@ import {
   type StoreOperations,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
-import { askMajority, connectAdmin, connectThrough, Node } from '@quorate/client/internal'
+import { askMajority, connectAdmin, connectThrough, isExposedUrl, Node } from '@quorate/client/internal'
 
 function openClients(nodes: Nodes) {
   return {
@@ -78,6 +78,16 @@ export class Requests {
   /** The user's access token. */
   readonly token
 
+  /** URL of the node that served the page, or of a playground's first node. */
+  readonly #initialUrl: string
+
+  /**
+   * True if the user opened the page over plain HTTP from another host. The group then has no TLS, and the
+   * network could already read the token by changing the page. Any other page, such as one behind an SSH tunnel
+   * or an HTTPS proxy, must not expose the token to a URL that it learns from a node.
+   */
+  readonly #allowsTokenOverHttp: boolean
+
   #fallbackUrls: readonly string[] = []
   #isSeekingMajority = false
 
@@ -90,6 +100,14 @@ export class Requests {
   constructor(url: string, token: string | null) {
     this.url = signal(url)
     this.token = signal(token)
+    this.#initialUrl = url
+    this.#allowsTokenOverHttp = isExposedUrl(new URL(url))
+  }
+
+  /** Returns whether the page may send requests to a node, which it may not if that would expose the token. */
+  canUse(url: string): boolean {
+    if (!this.token.peek() || this.#allowsTokenOverHttp) return true
+    return !isExposedUrl(new URL(url, this.#initialUrl))
   }
 
   /** Sets the nodes to try, in this order, when the current node fails. */
@@ -98,12 +116,12 @@ export class Requests {
     this.#fallbackUrls = urls
 
     // A stream can only fail over to the nodes that were known when it started.
-    if (urls.some((url) => !knownUrls.includes(url))) this.#restartStreams()
+    if (this.#listUrls().some((url) => !knownUrls.includes(url))) this.#restartStreams()
   }
 
   /** Sends all further requests to this node, and restarts all streams there. */
   switchTo(url: string): void {
-    if (url === this.url.peek()) return
+    if (url === this.url.peek() || !this.canUse(url)) return
 
     this.url.value = url
     this.#restartStreams()
@@ -124,6 +142,7 @@ export class Requests {
   /** Sends this token with all further requests, and restarts all streams with it. */
   authenticate(token: string): void {
     this.token.value = token
+    if (!this.canUse(this.url.peek())) this.url.value = this.#initialUrl
 
     for (const connection of this.#connections.values()) connection.reconnect()
     this.#connections.clear()
@@ -224,14 +243,17 @@ export class Requests {
   }
 
   #listUrls(): string[] {
-    return [...new Set([this.url.peek(), ...this.#fallbackUrls])]
+    return [...new Set([this.url.peek(), ...this.#fallbackUrls])].filter((url) => this.canUse(url))
   }
 
   #ensureConnection(url: string): Node {
     const existing = this.#connections.get(url)
     if (existing !== undefined) return existing
 
-    const connection = new Node(url, { token: this.token.peek() ?? undefined })
+    const connection = new Node(url, {
+      token: this.token.peek() ?? undefined,
+      allowTokenOverHttp: this.#allowsTokenOverHttp,
+    })
     this.#connections.set(url, connection)
     return connection
   }

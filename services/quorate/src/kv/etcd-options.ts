@@ -7,6 +7,7 @@ import {
   Option,
   UsageError,
 } from '@quorate/server/internal/command-line'
+import { rejectExposedSecret } from '@quorate/server/internal/command-line/nodes'
 
 export interface EtcdOptions {
   readonly url: string
@@ -55,7 +56,8 @@ function parseUrl(text: string): string {
 /**
  * Validates the options and reads the files that they name. Returns `null` if `--from-etcd` was not given.
  *
- * @throws {UsageError} if an option requires another one that is missing, or a file cannot be read
+ * @throws {UsageError} if an option requires another one that is missing, a file cannot be read, or the
+ * password would be exposed
  */
 export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
   const values = command.opts() as Readonly<Record<string, string | undefined>>
@@ -73,6 +75,7 @@ export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
   if ((etcdUser === undefined) !== (etcdPasswordFile === undefined)) {
     throw new UsageError('--etcd-user and --etcd-password-file must be given together.')
   }
+  if (etcdUser !== undefined) rejectExposedSecret(command, 'The password for etcd', [url])
 
   const tls = {
     ca: readOptionalFile(etcdCa),

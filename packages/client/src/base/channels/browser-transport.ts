@@ -26,6 +26,7 @@ export function openTransport(url: string): Transport {
   const webSocketUrl = baseUrl.replace(/^http/, 'ws') + webSocketPath
 
   return {
+    url: new URL(baseUrl),
     send(message) {
       const controller = new AbortController()
       return {

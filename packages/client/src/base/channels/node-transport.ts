@@ -54,7 +54,8 @@ function findScript(): string {
  * @throws {TypeError} if `url` is invalid, `ca` contains no certificate, or `cert` and `key` do not match
  */
 export function openTransport(url: string, tls: TlsOptions): Transport {
-  const { protocol, hostname, port, path: urlPath } = urlToHttpOptions(new URL(url))
+  const parsedUrl = new URL(url)
+  const { protocol, hostname, port, path: urlPath } = urlToHttpOptions(parsedUrl)
   const isUnixSocket = protocol === 'unix:'
   const address = isUnixSocket ? { socketPath: decodeURIComponent(`${urlPath}`) } : { hostname, port }
   const pathPrefix = isUnixSocket ? '' : `${urlPath}`.replace(/\/$/, '')
@@ -67,6 +68,7 @@ export function openTransport(url: string, tls: TlsOptions): Transport {
   }
 
   return {
+    url: parsedUrl,
     send: ({ body, ...message }) => trackRequest(startRequest(message).end(body), readyEvent),
     openWebSocket: (listener) =>
       openWebSocket((headers) => startRequest({ method: 'GET', path: webSocketPath, headers }), listener),

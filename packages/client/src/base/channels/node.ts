@@ -75,8 +75,9 @@ export class Node {
   #upgradeRetryMs = upgradeRetryMsMin
 
   /**
-   * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
-   * @throws {TypeError} if `url` is invalid, `ca` contains no certificate, or `cert` and `key` do not match
+   * @param url `https://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
+   * @throws {TypeError} if `url` is invalid or would expose the token, `ca` contains no certificate, or `cert`
+   * and `key` do not match
    */
   constructor(url: string, options: NodeOptions = {}, credentials: Credentials = new Credentials(options)) {
     this.url = url
@@ -94,7 +95,9 @@ export class Node {
     }
 
     this.#tls = credentials.current.tls
-    this.#http = new HttpChannel(url, openTransport(url, this.#tls))
+    const transport = openTransport(url, this.#tls)
+    credentials.checkDestination(transport.url)
+    this.#http = new HttpChannel(url, transport)
   }
 
   /** Makes one attempt with a fixed timeout. */

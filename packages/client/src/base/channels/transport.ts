@@ -15,6 +15,9 @@ export interface TlsOptions {
 
 /** The connections to one node. */
 export interface Transport {
+  /** The node's URL, as this transport has parsed and resolved it. */
+  readonly url: URL
+
   send(message: Message): Exchange
 
   /** Starts a WebSocket handshake. The connection does not keep the process alive. */

@@ -6,13 +6,14 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
 import type { ClientOptions, ServiceError, TlsOptions } from '@quorate/client'
-import { listNodeProblems } from '@quorate/client/internal'
+import { isExposedUrl, listNodeProblems } from '@quorate/client/internal'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface ParsedOptions {
   readonly url: readonly string[]
   readonly tokenFile?: string
   readonly token?: string
+  readonly allowTokenOverHttp?: boolean
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
@@ -107,6 +108,10 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
       .argParser(collectUrls),
     new Option('--token-file <file>', 'file that contains the access token'),
     new Option('--token <token>', 'the access token itself, which other users of this host can see'),
+    new Option(
+      '--allow-token-over-http',
+      'send the token to other hosts without TLS, where the network can read it',
+    ),
     new Option('--ca <file>', "certificate of the CA that signed the nodes' certificates, in PEM"),
     new Option('--cert <file>', 'client certificate in PEM, instead of an access token'),
     new Option('--key <file>', 'private key of the client certificate'),
@@ -115,7 +120,10 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
 }
 
 /** The client options that a command line determines. */
-export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | 'webSocket' | keyof TlsOptions>
+export type NodeOptions = Pick<
+  ClientOptions,
+  'urls' | 'token' | 'allowTokenOverHttp' | 'reloadTls' | 'webSocket' | keyof TlsOptions
+>
 
 /**
  * Converts a command's connection options into client options. The command line takes precedence over the
@@ -123,20 +131,41 @@ export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | '
  * rotated while a command runs.
  *
  * @throws {UsageError} if the URLs mix sockets with HTTP, a file cannot be read, the token is not a single
- * word, or the key does not match the certificate
+ * word or would be exposed, or the key does not match the certificate
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const options = command.opts() as unknown as ParsedOptions
   rejectMixedUrls(options.url)
 
+  const token = readTokenOption(command, options)
+  if (token !== undefined) rejectExposedSecret(command, 'The access token', options.url)
+
   return {
     urls: options.url,
-    token: readTokenOption(command, options),
+    token,
+    allowTokenOverHttp: options.allowTokenOverHttp,
     ...readTlsFiles(options),
     reloadTls: () => rereadTlsFiles(options) ?? {},
     // A command makes too few calls to benefit from a WebSocket.
     webSocket: false,
   }
+}
+
+/**
+ * Checks the URLs to which a command with the connection options is about to send a secret.
+ *
+ * @param secret the subject of the error message
+ * @throws {UsageError} if the secret would cross the network in clear text, and the user has not allowed that
+ */
+export function rejectExposedSecret(command: AnyCommand, secret: string, urls: readonly string[]): void {
+  const { allowTokenOverHttp } = command.opts() as unknown as ParsedOptions
+  const exposedUrl = urls.map((url) => new URL(url)).find(isExposedUrl)
+  if (exposedUrl === undefined || allowTokenOverHttp) return
+
+  throw new UsageError(
+    `${secret} would cross the network in clear text to ${exposedUrl.origin}. Use an https: URL. If the server has no TLS ` +
+      'and you trust the network, add --allow-token-over-http or set QUORATE_ALLOW_TOKEN_OVER_HTTP=1.',
+  )
 }
 
 function rejectMixedUrls(urls: readonly string[]): void {
@@ -223,7 +252,7 @@ function parseUrls(text: string): readonly string[] {
   for (const url of urls) {
     if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url)) {
       throw new InvalidArgumentError(
-        'It must be a URL such as http://10.0.0.1:8090 or unix:/run/quorate/operator.',
+        'It must be a URL such as https://10.0.0.1:8090 or unix:/run/quorate/operator.',
       )
     }
   }

@@ -5,6 +5,7 @@
 import { timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
+import { isExposedUrl } from '@quorate/client/internal'
 import { loadPageFiles, type PageFiles, type PlaygroundState } from '@quorate/page'
 import Fastify from 'fastify'
 import { validatorCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
@@ -127,7 +128,10 @@ function logInstructions(
 
   const commands = examples?.(nodeUrls, token) ?? []
   if (commands.length > 0) {
-    log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
+    // With `--host`, the nodes' URLs do not show that they lead to this host.
+    const isExposed = nodeUrls.some((url) => isExposedUrl(new URL(url)))
+    const lines = isExposed ? ['export QUORATE_ALLOW_TOKEN_OVER_HTTP=1', ...commands] : commands
+    log.info(`Try these commands in another terminal:\n\n  ${lines.join('\n  ')}\n`)
   }
 
   const consequence = savedToken ? 'keep their data' : 'lose their data'
