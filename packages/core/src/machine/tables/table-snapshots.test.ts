@@ -140,7 +140,7 @@ test('the encoded form of a snapshot without tables has not changed', () => {
     const { code, message } = errorOf(() => replicated.restore(other))
 
     assert.is(code, expected)
-    assert.match(message, `has format ${format}, but this build reads only format 16`)
+    assert.match(message, `in format ${format}, and this one reads only format 16`)
   }
 })
 
