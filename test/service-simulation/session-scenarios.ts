@@ -51,6 +51,18 @@ export const sessionScenarios: Scenarios = {
     },
   ),
 
+  'a holder that wakes from a suspend knows that a rival has its lock': scenario(once, async (scene) => {
+    const session = await scene.act(() => new LockClient(scene.options).openSession({ ttlMs: 15_000 }))
+    const lock = await scene.act(() => session.acquire('db'))
+
+    const rival = new LockClient(await scene.addIdentity('bob', 'client'))
+    const granted = (await rival.openSession()).acquire('db')
+    await scene.cluster.suspend(scene.process, 20_000)
+    await granted
+
+    assert.ok(await scene.act(async () => lock.signal.aborted), 'Two holders rely on the lock together')
+  }),
+
   'a lost session blames a pause of its process, or otherwise the failed nodes': scenario(
     bothChannels,
     async (scene) => {
@@ -120,7 +132,7 @@ export const sessionScenarios: Scenarios = {
       await scene.cluster.clock.advance(5_000)
       assert.equal(scene.state.locks.sessions.size, 1)
 
-      const { safeUntilMs } = await openWithDelay({ ttlMs: 60_000, graceMs: 58_000 })
+      const { safeUntilMs } = await openWithDelay({ ttlMs: 60_000, graceMs: 52_000 })
       assert.ok(safeUntilMs > performance.now() + 1_900, `${safeUntilMs - performance.now()} ms are left`)
     },
   ),

@@ -2,4 +2,12 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
-export { type Expiry, type HeldLease, Lease, type LeaseOptions, RenewableLease } from './lease.ts'
+export {
+  type Expiry,
+  type HeldLease,
+  Lease,
+  type LeaseOptions,
+  RenewableLease,
+  type RenewableLeaseOptions,
+} from './lease.ts'
+export { SuspendMeter } from './suspend-meter.ts'

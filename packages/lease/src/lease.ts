@@ -5,9 +5,11 @@
 //   |--- work --------------|--- graceMs -------|
 //
 // A timer is not enough to expire a lease, because after a pause of the process, the holder's code may resume
-// before the timer fires. A lease therefore checks the clock whenever somebody reads its signal.
+// before the timer fires. A lease therefore checks the clock whenever somebody reads its signal. Timers
+// also stop while the host is suspended, so it checks at least once a second.
 
-import { allowManyListeners, checkSignalOption, timerMsMax } from '@quorate/util'
+import { allowManyListeners, checkSignalOption } from '@quorate/util'
+import { SuspendMeter } from './suspend-meter.ts'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
@@ -52,12 +54,13 @@ interface Clock {
 /** The remaining time of a lease that does not expire: about 35 years. */
 const endlessMs = 2 ** 40
 
+const checkIntervalMs = 1000
 const nsPerMs = 1e6
 
 const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   setTimer(delayMs, fire) {
-    const timer = setTimeout(fire, Math.min(Math.ceil(delayMs), timerMsMax))
+    const timer = setTimeout(fire, Math.ceil(delayMs))
     return () => clearTimeout(timer)
   },
 }
@@ -179,22 +182,37 @@ export class Lease implements HeldLease, Disposable {
     this.#endIfLost()
     if (!this.#isActive || expiry === undefined) return
 
-    const waitMs = Math.max(0, expiry.leftMs() - expiry.graceMs)
+    const untilSignalMs = Math.max(0, expiry.leftMs() - expiry.graceMs)
+    const waitMs = Math.min(untilSignalMs, checkIntervalMs)
     this.#cancelTimer = this.#clock.setTimer(waitMs, () => this.#watchExpiry())
   }
+}
+
+/** Options of a {@link RenewableLease}. */
+export interface RenewableLeaseOptions extends Omit<Expiry, 'leftMs'> {
+  /**
+   * Measures the host's suspends since the first term was requested, so that one between that request and its
+   * response counts too. Default: only suspends from now on count.
+   */
+  readonly suspends?: SuspendMeter
 }
 
 /**
  * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a
  * request. The holder must count from when it sent that request, so that its own lease expires first.
+ *
+ * `performance.now()` stops while the host is suspended, so the lease subtracts that time from its term.
  */
 export class RenewableLease extends Lease {
   /** A separate object, because the base class reads it before `this` is initialized. */
-  readonly #term: { expiresAtMs: number }
+  readonly #term: Term
 
   /** @param expiresAtMs on the clock of `performance.now()` */
-  constructor(expiresAtMs: number, { graceMs, reason }: Omit<Expiry, 'leftMs'>) {
-    const term = { expiresAtMs }
+  constructor(
+    expiresAtMs: number,
+    { graceMs, reason, suspends = new SuspendMeter() }: RenewableLeaseOptions,
+  ) {
+    const term = new Term(expiresAtMs, suspends)
     super({ expiry: { leftMs: () => term.expiresAtMs - performance.now(), graceMs, reason } })
     this.#term = term
   }
@@ -207,7 +225,32 @@ export class RenewableLease extends Lease {
   /** Postpones the lease's end. Has no effect if the signal has fired or the lease already lasts longer. */
   extend(expiresAtMs: number): void {
     // Reading `aborted` ends a lease that is overdue, so a late renewal cannot revive it.
-    if (!this.signal.aborted) this.#term.expiresAtMs = Math.max(this.#term.expiresAtMs, expiresAtMs)
+    if (!this.signal.aborted) this.#term.extend(expiresAtMs)
+  }
+}
+
+class Term {
+  readonly #suspends: SuspendMeter
+
+  /** The end on a clock that includes the suspends, which is `performance.now()` plus their total. */
+  #endMs: number
+
+  #totalAtLastGrantMs: number
+
+  constructor(expiresAtMs: number, suspends: SuspendMeter) {
+    this.#suspends = suspends
+    this.#endMs = expiresAtMs
+    this.#totalAtLastGrantMs = suspends.totalMs()
+  }
+
+  get expiresAtMs(): number {
+    return this.#endMs - this.#suspends.totalMs()
+  }
+
+  /** The renewal may have been sent before any suspend since the last grant, so all of those count against it. */
+  extend(expiresAtMs: number): void {
+    this.#endMs = Math.max(this.#endMs, expiresAtMs + this.#totalAtLastGrantMs)
+    this.#totalAtLastGrantMs = this.#suspends.totalMs()
   }
 }
 

@@ -23,10 +23,10 @@
 // PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- services/privileged
 
-import { readVariable, type SystemCalls } from '@quorate/lease/process/internal'
+import { clocks, readVariable, type SystemCalls } from '@quorate/lease/process/internal'
 
 /** Returns the launcher's source for an architecture with these system call numbers. */
-export const launcherProgram = ({ clockGettime, pipe2, prctl }: SystemCalls): string => String.raw`
+export const launcherProgram = (systemCalls: SystemCalls): string => String.raw`
 use strict;
 use Fcntl;
 use POSIX ();
@@ -36,7 +36,8 @@ my $requests = '';   # received, but not yet handled
 my $responses = '';  # not yet sent
 
 # The runs by ID. Each is a hash with these fields:
-#   id, deadline  as sent by the service
+#   id            as sent by the service
+#   deadline      on the clock of now()
 #   pid           the first process, which also leads the run's session and process group
 #   status        the wait status of the first process, once it has exited
 #   output        the read end of the run's pipe, until that is closed
@@ -54,7 +55,6 @@ my $NS_PER_SECOND = 1e9;
 my $EXIT_CANNOT_EXECUTE = 126;
 
 # Constants of the Linux API.
-my $CLOCK_MONOTONIC = 1;
 my $O_CLOEXEC = 02000000;
 my $PR_SET_CHILD_SUBREAPER = 36;
 
@@ -62,12 +62,7 @@ $0 = 'quorate-launcher';
 umask 022;
 open(my $random, '<', '/dev/urandom') or die "Cannot open /dev/urandom: $!\n";
 
-sub now {
-  my $time = pack 'l!2', 0, 0;
-  syscall ${clockGettime}, $CLOCK_MONOTONIC, $time;
-  my ($s, $ns) = unpack 'l!2', $time;
-  return $s * $NS_PER_SECOND + $ns;
-}
+${clocks(systemCalls)}
 
 # The next three functions tolerate errors, because the files of processes and cgroups can vanish at any time.
 sub read_file {
@@ -293,7 +288,7 @@ sub execute {
 sub create_pipe {
   # Reads must not block, because a command can open its own pipe and steal the data that select has announced.
   my $ends = pack 'i2', 0, 0;
-  syscall(${pipe2}, $ends, $O_CLOEXEC | O_NONBLOCK) == 0 or die "Cannot create a pipe: $!\n";
+  syscall(${systemCalls.pipe2}, $ends, $O_CLOEXEC | O_NONBLOCK) == 0 or die "Cannot create a pipe: $!\n";
   return unpack 'i2', $ends;
 }
 
@@ -400,17 +395,16 @@ sub report_ended_runs {
 
 # A request that the service would never send kills this process, and all runs with it.
 sub handle_request {
-  my ($verb, $id, @rest) = @_;
-  my ($deadline) = @rest;
+  my ($verb, $id, $deadline, @arguments) = @_;
   die "Invalid request\n" if $id !~ /^\d{1,16}\z/;
   die "Invalid request\n" if $verb ne 'stop' && $deadline !~ /^\d{1,20}\z/;
 
   if ($verb eq 'start' && !$runs{$id}) {
-    eval { start_run($id, @rest); 1 } or respond('refused', $id, $@ =~ s/\n\z//r);
+    eval { start_run($id, from_hrtime($deadline), @arguments); 1 } or respond('refused', $id, $@ =~ s/\n\z//r);
     # A burst of starts must not keep another run alive beyond its deadline.
     kill_late_runs();
   } elsif ($verb eq 'renew') {
-    $runs{$id}{deadline} = $deadline if $runs{$id};
+    $runs{$id}{deadline} = from_hrtime($deadline) if $runs{$id};
   } elsif ($verb eq 'stop') {
     $runs{$id}{is_stopped} = 1 if $runs{$id};
   } else {
@@ -505,7 +499,7 @@ remove_cgroup($_) for grep { /quorate-run-(\d+)-\w+$/ && !-e "/proc/$1" } list_c
 my $server = fork // die "Cannot start a process: $!\n";
 # Both processes adopt the orphans of commands, which thus remain their descendants.
 
-syscall ${prctl}, $PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0;
+syscall ${systemCalls.prctl}, $PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0;
 serve() if $server == 0;
 
 waitpid $server, POSIX::WUNTRACED;

@@ -4,7 +4,7 @@
 // application holds that lease, and is aborted when the lease ends. This keeps a run from executing in two
 // places at the same time, even if the application or the node is cut off.
 
-import { Lease, RenewableLease } from '@quorate/lease'
+import { Lease, RenewableLease, SuspendMeter } from '@quorate/lease'
 import { pause, reasonOf, stackOf } from '@quorate/util'
 import type { ServiceCalls } from '../base/calls.ts'
 import type { Node } from '../base/channels/node.ts'
@@ -217,9 +217,10 @@ class RunWorker {
     const policy = policies.renewal('run-ended', leaseEndMs, this.#node)
 
     try {
+      const suspends = new SuspendMeter()
       const response = await calls.nodes.ask(request, this.#retryOptions(), policy)
       const granted = calls.read<RunLease | undefined>(response)
-      if (outcome === undefined) this.#extendLease(granted as RunLease, response.sentAtMs)
+      if (outcome === undefined) this.#extendLease(granted as RunLease, response.sentAtMs, suspends)
     } catch (error) {
       this.abort(error as Error)
       this.#lease?.end(error as Error)
@@ -231,15 +232,18 @@ class RunWorker {
     return { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
   }
 
-  #extendLease({ leaseMs, isStopped }: RunLease, sentAtMs: number): void {
+  #extendLease({ leaseMs, isStopped }: RunLease, sentAtMs: number, suspends: SuspendMeter): void {
     if (isStopped) this.abort(runStoppedError())
     const expiresAtMs = sentAtMs + leaseMs
 
-    // The grant may have expired before it was read, for example if this process was suspended.
-    if (expiresAtMs <= performance.now()) return
+    // The grant may have expired before it was read, for example if this process was paused.
+    if (expiresAtMs <= performance.now() + suspends.totalMs()) return
 
     this.#leaseMs = leaseMs
-    this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLostError })
-    this.#lease.extend(expiresAtMs)
+    if (this.#lease === null) {
+      this.#lease = new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLostError, suspends })
+    } else {
+      this.#lease.extend(expiresAtMs)
+    }
   }
 }

@@ -1,15 +1,19 @@
 // Keeps a session alive. The client tracks the session with a local lease, and extends that lease by the TTL
 // that the service reports in each confirmed renewal.
 
+import type { SuspendMeter } from '@quorate/lease'
 import { pause } from '@quorate/util'
 import { policies } from '../base/retry/policies.ts'
 import type { Commands } from './commands.ts'
-import { renewalDelayMs } from './session-ttl.ts'
+import { renewalDelayMs, termMs } from './session-ttl.ts'
 
 /** A session that the service has just opened. */
 export interface Opening {
   /** When the message that opened the session was sent, on the clock of `performance.now()`. */
   readonly sentAtMs: number
+
+  /** Has measured the host's suspends since then. */
+  readonly suspends: SuspendMeter
 
   readonly ttlMs: number
   readonly graceMs: number
@@ -33,7 +37,7 @@ export async function keepAlive(
   try {
     for (;;) {
       // The holder can rely on its locks only until the grace period starts.
-      const safeMs = Math.max(1, ttlMs - opening.graceMs)
+      const safeMs = Math.max(1, termMs(ttlMs) - opening.graceMs)
       await pause(renewalDelayMs(sentAtMs, safeMs, { isConfirmed: true }), { signal })
 
       // Renewing after the lease has expired would only keep unused locks blocked, so `ask` throws instead.
@@ -43,7 +47,7 @@ export async function keepAlive(
       // Count from when the renewal was sent, because the service may have processed it at any time since.
       ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       sentAtMs = response.sentAtMs
-      lease.extend(sentAtMs + ttlMs)
+      lease.extend(sentAtMs + termMs(ttlMs))
       onTtl(ttlMs)
     }
   } catch (error) {

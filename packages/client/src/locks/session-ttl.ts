@@ -1,12 +1,21 @@
 // Timing rules for lock sessions, shared by the client, the shell, and nodes that hold locks for their jobs.
 //
-// A session's TTL is divided into the safe time, during which the holder can rely on its locks, and a final
-// grace period, in which it must stop its work before the group may expire the session.
+// The holder counts on only part of a session's TTL, its *term*, because its clock may be slower than the
+// group's. The term is divided into the safe time, during which the holder can rely on its locks, and a final
+// grace period, in which it must stop its work.
+//
+//   renewal sent       signals fire       all work has stopped       the group may expire the session
+//   |--- safe time ----|--- graceMs ------|--- clock margin ---------|
 
 const defaultGraceMsMax = 5_000
 const renewalsPerSafeTime = 3
 const retriesPerSafeTime = 20
 const retryIntervalMsMax = 500
+
+/** Leaves a tenth of the TTL for clocks whose speeds differ by up to 8 % (R11.7), as effects do (R14.4). */
+export function termMs(ttlMs: number): number {
+  return ttlMs - ttlMs / 10
+}
 
 /** Returns the grace period for a holder that has not chosen one. */
 export function defaultGraceMs(ttlMs: number): number {
@@ -46,8 +55,8 @@ export function shortSessionWarning(
   graceMs: number = defaultGraceMs(ttlMs),
 ): string | null {
   const isOutageKnown = failureDetectionMs > 0
-  const defaultSafeMs = defaultTtlMs - defaultGraceMs(defaultTtlMs)
-  if (!isOutageKnown || ttlMs - graceMs >= defaultSafeMs) return null
+  const defaultSafeMs = termMs(defaultTtlMs) - defaultGraceMs(defaultTtlMs)
+  if (!isOutageKnown || termMs(ttlMs) - graceMs >= defaultSafeMs) return null
 
   let settings = `a ttl of ${formatSeconds(ttlMs)}`
   if (graceMs !== defaultGraceMs(ttlMs)) settings += ` and a grace of ${formatSeconds(graceMs)}`

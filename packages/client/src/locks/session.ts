@@ -2,7 +2,7 @@
 // the group expires it if no renewal arrives within the TTL. The session's signal fires a grace period before
 // that can happen, which gives the holder time to stop.
 
-import { RenewableLease } from '@quorate/lease'
+import { RenewableLease, SuspendMeter } from '@quorate/lease'
 import { describeApplication } from '#transport'
 import { checkSignalOption } from '../base/abort.ts'
 import type { ResultOf } from '../base/calls.ts'
@@ -14,7 +14,7 @@ import { Commands, type LockCalls } from './commands.ts'
 import { keepAlive, type Opening } from './keep-alive.ts'
 import { type AcquireOptions, acquire, Lock, normalizeWants, type Want } from './lock.ts'
 import { LossWatcher } from './loss-watcher.ts'
-import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
+import { defaultGraceMs, shortSessionWarning, termMs } from './session-ttl.ts'
 
 export interface SessionOptions {
   /**
@@ -25,7 +25,7 @@ export interface SessionOptions {
   readonly ttlMs?: number | undefined
 
   /**
-   * The signals of the session and its locks fire this long before the group may expire the session, in
+   * The signals of the session and its locks fire at least this long before the group may expire the session, in
    * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
   readonly graceMs?: number | undefined
@@ -79,15 +79,15 @@ function describeLoss(problems: string, lateMs: number): string {
  */
 function idReuseMs(options: SessionOptions): number {
   const { ttlMs = assumedTtlMs, graceMs = defaultGraceMs(ttlMs) } = options
-  return Math.min((ttlMs - graceMs) / 3, idReuseMsMax)
+  return Math.min((termMs(ttlMs) - graceMs) / 3, idReuseMsMax)
 }
 
 function checkGrace(graceMs: number, ttlMs: number): void {
-  if (graceMs < ttlMs) return
+  if (graceMs < termMs(ttlMs)) return
 
   throw new ServiceError(
     'bad-request',
-    `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
+    `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give one below nine tenths of that`,
   )
 }
 
@@ -120,11 +120,13 @@ export class LockSession implements AsyncDisposable {
 
     let id = ''
     let idCreatedAtMs = Number.NEGATIVE_INFINITY
+    let suspends = new SuspendMeter()
     const nextRequest = () => {
       const nowMs = performance.now()
-      if (nowMs - idCreatedAtMs > idReuseMs(options)) {
+      if (nowMs + suspends.totalMs() - idCreatedAtMs > idReuseMs(options)) {
         id = randomId()
         idCreatedAtMs = nowMs
+        suspends = new SuspendMeter()
       }
       return calls.request('commands', 'openSession', { ...body, application, id })
     }
@@ -139,14 +141,14 @@ export class LockSession implements AsyncDisposable {
     if (warning !== null) warn(warning)
 
     // The lease counts from the first attempt with this id, which may be the one that opened the session.
-    return new LockSession(calls, session, { sentAtMs: idCreatedAtMs, ttlMs, graceMs })
+    return new LockSession(calls, session, { sentAtMs: idCreatedAtMs, suspends, ttlMs, graceMs })
   }
 
   private constructor(calls: LockCalls, id: string, opening: Opening) {
-    const { sentAtMs, ttlMs, graceMs } = opening
+    const { sentAtMs, suspends, ttlMs, graceMs } = opening
     const reason = (lateMs: number) =>
       new ServiceError('session-ended', describeLoss(calls.nodes.problems, lateMs))
-    const lease = new RenewableLease(sentAtMs + ttlMs, { graceMs, reason })
+    const lease = new RenewableLease(sentAtMs + termMs(ttlMs), { graceMs, reason, suspends })
 
     this.id = id
     this.graceMs = graceMs
@@ -171,7 +173,7 @@ export class LockSession implements AsyncDisposable {
 
   /**
    * Time at which `signal` fires, on the clock of `performance.now()`. Each renewal of the session postpones
-   * it. The group may expire the session `graceMs` later.
+   * it. The holder must have stopped `graceMs` later.
    */
   get safeUntilMs(): number {
     return this.#commands.lease.expiresAtMs - this.graceMs

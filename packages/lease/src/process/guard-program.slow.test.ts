@@ -1,7 +1,10 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
+import { join } from 'node:path'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
@@ -21,6 +24,29 @@ test('a guard that starts only after its parent has died still finds the child b
   child.stdin.destroy()
 
   equal(await exit, [null, 'SIGKILL'])
+})
+
+test('a guard kills a child whose lease ran out during a suspend, although the parent sends nothing', async () => {
+  const child = spawn('sleep', ['1000'], { detached: true })
+  const exit = once(child, 'exit')
+
+  // CLOCK_BOOTTIME jumps by two hours once this file exists.
+  const hasWoken = join(temporaryFolder('suspend'), 'woken')
+  const program = guardProgram(process.pid, systemCalls as SystemCalls)
+  const shifted = program.replace('read_clock(7)', `read_clock(7) + (-e '${hasWoken}' ? 7200e9 : 0)`)
+  const guard = spawn('perl', ['-e', shifted])
+
+  try {
+    guard.stdin.write(`+ -${child.pid} ${randomUUID()} ${process.hrtime.bigint() + 3_600_000_000_000n}\n`)
+    await once(guard.stdout, 'data')
+    equal(child.signalCode, null)
+
+    writeFileSync(hasWoken, '')
+    await waitUntil(() => child.signalCode !== null)
+  } finally {
+    guard.stdin.end()
+    await Promise.all([exit, once(guard, 'exit')])
+  }
 })
 
 /** Starts a script with a new mark. It prints a line when it is ready. All its processes share its stdout. */

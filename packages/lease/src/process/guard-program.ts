@@ -24,22 +24,17 @@
 // a PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- packages/lease/src/process
 
-import { readVariable, type SystemCalls } from './perl.ts'
+import { clocks, readVariable, type SystemCalls } from './perl.ts'
 
-export const guardProgram = (parent: number, { clockGettime }: SystemCalls): string => String.raw`
+export const guardProgram = (parent: number, systemCalls: SystemCalls): string => String.raw`
 $0 = 'quorate-guard of process ${parent}';
 $SIG{$_} = 'IGNORE' for keys %SIG;
 my ($input, %leases) = '';
 my $KILL = 9;
 my $PAUSE = 0.01; # Seconds between two searches.
+my $CHECK_INTERVAL = 0.2; # Seconds. The timeout of select does not count a suspend of the host.
 
-# Returns the time of CLOCK_MONOTONIC in ns, as process.hrtime.bigint() returns it.
-sub now {
-  my $time = pack 'l!2', 0, 0;
-  syscall ${clockGettime}, 1, $time;
-  my ($s, $ns) = unpack 'l!2', $time;
-  return $s * 1e9 + $ns;
-}
+${clocks(systemCalls)}
 
 # Only this function may call kill. It rejects the targets 0, 1 and -1: the guard's own group, init, and every process
 # of the host.
@@ -139,7 +134,7 @@ sub obey {
     } elsif ($command eq '=' || $command eq '+') {
       %leases = () if $command eq '=';
       while (my ($target, $mark, $end) = splice @words, 0, 3) {
-        $leases{$mark} = [$target, $mark, $end];
+        $leases{$mark} = [$target, $mark, from_hrtime($end)];
       }
     } else {
       push @signals, [@words, $command];
@@ -154,6 +149,7 @@ while (1) {
   my ($next) = sort { $a <=> $b } map { $_->[2] } values %leases;
   my $wait = defined $next ? ($next - now()) / 1e9 : undef;
   $wait = 0 if defined $wait && $wait < 0;
+  $wait = $CHECK_INTERVAL if defined $wait && $wait > $CHECK_INTERVAL;
   $wait = $PAUSE if @unfinished && ($wait // 1) > $PAUSE;
   my $readable = "\1"; # Bit 0 is stdin.
   my $count = select($readable, undef, undef, $wait);

@@ -64,3 +64,27 @@ export function startPerl(program: string): ChildProcess {
 
   return child
 }
+
+/**
+ * Perl code that defines `now` and `from_hrtime`. Deadlines arrive on the clock of `process.hrtime.bigint()`,
+ * which stops while the host is suspended, so they are converted to CLOCK_BOOTTIME, which does not.
+ */
+export const clocks = ({ clockGettime }: SystemCalls): string => String.raw`
+sub read_clock {
+  my ($clock) = @_;
+  my $time = pack 'l!2', 0, 0;
+  syscall(${clockGettime}, $clock + 0, $time) == 0 or die "Cannot read the clock: $!\n";
+  my ($s, $ns) = unpack 'l!2', $time;
+  return $s * 1e9 + $ns;
+}
+
+# Returns the time of CLOCK_BOOTTIME in ns.
+sub now { return read_clock(7) }
+
+# Converts a time of CLOCK_MONOTONIC. That clock is read last, so that a pause in between extends no deadline.
+sub from_hrtime {
+  my ($time) = @_;
+  my $now = now();
+  return $time + $now - read_clock(1);
+}
+`

@@ -38,6 +38,9 @@ export class VirtualProcess implements Clock {
   /** The sum of all jumps of this process's monotonic clock. */
   #clockOffsetMs = 0
 
+  /** The time that its monotonic clock has missed while its host was suspended. */
+  #suspendedMs = 0
+
   readonly #channels = new Set<Channel>()
   readonly #killChannel: (channel: Channel) => void
   readonly #killListeners: (() => unknown)[] = []
@@ -71,6 +74,11 @@ export class VirtualProcess implements Clock {
     return this.#clock.monotonicMs() * this.#rate + this.#clockOffsetMs
   }
 
+  /** Like `monotonicMs`, but includes suspends, as `os.uptime` does. */
+  uptimeMs(): number {
+    return this.monotonicMs() + this.#suspendedMs
+  }
+
   wallMs(): number {
     return this.#clock.wallMs()
   }
@@ -94,6 +102,12 @@ export class VirtualProcess implements Clock {
   /** Makes the monotonic clock jump, without affecting timers. */
   leap(ms: number): void {
     this.#clockOffsetMs += ms
+  }
+
+  /** Takes the last `ms` off the monotonic clock, which stands still while the host is suspended. */
+  recordSuspend(ms: number): void {
+    this.leap(-ms)
+    this.#suspendedMs += ms
   }
 
   /** Holds back all events until `continue` is called. */

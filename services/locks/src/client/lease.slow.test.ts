@@ -1,10 +1,12 @@
 // A client detects that its session has expired without asking the service.
+// Needs its own process: the system's clock keeps the suspends that it has seen.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { Fence, LockClient, type LockSession } from '@quorate/client'
 import { listen } from '@quorate/server/internal'
+import { ShiftedClocks } from '@quorate/test-support/shifted-clocks'
 import { createStandIn } from '@quorate/test-support/stand-in'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -40,6 +42,51 @@ test('the signals of a session and its lock fire after a pause, even if they wer
     performance.now = now
     server.close()
   }
+})
+
+/** Grants every session a minute, and every lock. `onOpen` runs while the client waits for its session. */
+async function connectToGrantor(onOpen = () => {}) {
+  const server = createStandIn(({ url = '' }, response) => {
+    if (url.includes('/openSession')) onOpen()
+
+    const isGrant = url.includes('/acquire')
+    const result = isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }
+    response.end(JSON.stringify({ result }))
+  })
+
+  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`], webSocket: false })
+  return { client, [Symbol.asyncDispose]: () => client.close().finally(() => server.close()) }
+}
+
+test('a holder that wakes from a suspend has lost its lock, but not one whose clock was set', async () => {
+  using clocks = new ShiftedClocks()
+  await using grantor = await connectToGrantor()
+  const lock = await (await grantor.client.openSession()).acquire('x')
+
+  clocks.setWallClock(120_000)
+  is(lock.signal.aborted, false)
+
+  clocks.suspend(60_000)
+  equal([lock.signal.aborted, lock.signal.reason?.code, lock.expiresAtNs()], [true, 'session-ended', 0n])
+})
+
+test('a suspend between the request for a session and its response counts too', async () => {
+  using clocks = new ShiftedClocks()
+  await using grantor = await connectToGrantor(() => clocks.suspend(60_000))
+
+  const session = await grantor.client.openSession()
+
+  is(session.signal.aborted, true)
+})
+
+test('a holder leaves a tenth of the TTL for a slow clock', async () => {
+  await using grantor = await connectToGrantor()
+
+  const session = await grantor.client.openSession()
+  const lock = await session.acquire('x')
+
+  ok(lock.expiresAtNs() - process.hrtime.bigint() <= 54_000_000_000n)
+  ok(session.safeUntilMs - performance.now() <= 49_000)
 })
 
 test('a session follows the default TTL, never has its lease shortened, and warns about a short TTL', async () => {

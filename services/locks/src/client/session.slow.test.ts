@@ -179,8 +179,8 @@ test("other clients see a holder's value and a lock's named values", async (cont
 test('a client can close even if a session had expired before `openSession` resolved', async ({ urls }) => {
   const client = new LockClient({ urls })
 
-  // The client relies on a session for its TTL minus the grace, which leaves only 0.01 ms.
-  const session = await client.openSession({ ttlMs: 2_000, graceMs: 1_999.99 })
+  // The client relies on a session for nine tenths of its TTL minus the grace, which leaves 0.01 ms.
+  const session = await client.openSession({ ttlMs: 2_000, graceMs: 1_799.99 })
 
   is(session.signal.aborted, true)
 

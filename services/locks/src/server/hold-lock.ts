@@ -5,9 +5,9 @@
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
-import { defaultGraceMs, renewalDelayMs } from '@quorate/client/internal/shared'
+import { defaultGraceMs, renewalDelayMs, termMs } from '@quorate/client/internal/shared'
 import { checkSignalOption, type HeldLease, Rejection } from '@quorate/core'
-import { RenewableLease } from '@quorate/lease'
+import { RenewableLease, SuspendMeter } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
 import { nodeClientName, type SessionLease } from '../machine/sessions.ts'
 import { type ReadonlyLockState, type Request, requestKey } from '../machine/state.ts'
@@ -56,6 +56,7 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
 
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
+    const suspends = new SuspendMeter()
 
     // If this fails, the session expires automatically.
     const closeSession = (): void => void replica.submit.closeSession(session).catch(() => {})
@@ -75,7 +76,7 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
       throw signal.reason
     })
 
-    const lease = createLease(lock, openedAtMs, opened.ttlMs)
+    const lease = createLease(lock, openedAtMs, opened.ttlMs, suspends)
     const release = (): void => {
       lease.end(new Error(`The lock '${lock}' was released`))
       closeSession()
@@ -95,8 +96,14 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
   }
 }
 
-function createLease(lock: string, openedAtMs: number, ttlMs: number): RenewableLease {
-  return new RenewableLease(openedAtMs + ttlMs, {
+function createLease(
+  lock: string,
+  openedAtMs: number,
+  ttlMs: number,
+  suspends: SuspendMeter,
+): RenewableLease {
+  return new RenewableLease(openedAtMs + termMs(ttlMs), {
+    suspends,
     graceMs: defaultGraceMs(ttlMs),
     reason: () => new Error(`This node was cut off from the group, so others may get the lock '${lock}'`),
   })
@@ -109,19 +116,19 @@ async function keepAlive(
   renew: () => Promise<SessionLease>,
 ): Promise<void> {
   const graceMs = defaultGraceMs(firstTtlMs)
-  let sentAtMs = lease.expiresAtMs - firstTtlMs
+  let sentAtMs = lease.expiresAtMs - termMs(firstTtlMs)
   let isConfirmed = true
   let ttlMs = firstTtlMs
 
   for (;;) {
-    await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, { isConfirmed }), { signal: lease.signal })
+    await pause(renewalDelayMs(sentAtMs, termMs(ttlMs) - graceMs, { isConfirmed }), { signal: lease.signal })
     if (lease.signal.aborted) return
 
     sentAtMs = performance.now()
     try {
       const renewed = await renew()
       ttlMs = renewed.ttlMs
-      lease.extend(sentAtMs + ttlMs)
+      lease.extend(sentAtMs + termMs(ttlMs))
       isConfirmed = true
     } catch (error) {
       isConfirmed = false

@@ -1,10 +1,15 @@
 // The default `Clock`, which uses the host's clocks and Node.js timers.
 
+import { SuspendMeter } from '@quorate/lease'
 import { timerMsMax } from '@quorate/util'
 import type { Clock } from '../../ports/clock.ts'
 
+const suspends = new SuspendMeter()
+
 export const systemClock: Clock = {
-  monotonicMs: () => performance.now(),
+  /** Includes the host's suspends, so that they shorten the replica's leases as any other pause does (R14.3). */
+  monotonicMs: () => performance.now() + suspends.totalMs(),
+
   wallMs: () => Date.now(),
   stopwatchMs: performance.now.bind(performance),
 

@@ -9,6 +9,7 @@ import type { Abortable } from 'node:events'
 import http from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
+import os from 'node:os'
 import timers from 'node:timers'
 import timerPromises from 'node:timers/promises'
 import { trapModules } from '@quorate/core/internal/simulation'
@@ -142,6 +143,8 @@ function replaceClocks(): void {
     const elapsedNs = Number(readMonotonicNs(world)) - startSeconds * nsPerSecond - startNs
     return [Math.floor(elapsedNs / nsPerSecond), elapsedNs % nsPerSecond]
   })
+
+  replace([os], 'uptime', ({ loop }) => loop.current.uptimeMs() / 1000)
 
   replace([Date], 'now', ({ loop }) => loop.current.wallMs())
   globalThis.Date = new Proxy(Date, {

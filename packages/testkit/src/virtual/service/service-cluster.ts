@@ -248,7 +248,7 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     await this.clock.advance(ms)
 
     this.loseConnections(process)
-    process.leap(-ms)
+    process.recordSuspend(ms)
     process.continue(this.random)
   }
 
