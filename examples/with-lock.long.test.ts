@@ -23,7 +23,7 @@ const contenders = (journal: string, nodeid: number) => `
   import { machine } from './examples/lock-service/machine.ts'
   import { withLock } from './examples/lock-service/with-lock.ts'
 
-  const replica = await openReplica({ machine, group: 'locks', transport: cpgTransport() })
+  const replica = await openReplica({ machine, group: 'locks', transport: cpgTransport(), inMemory: true })
   await replica.ready()
   const record = (event, token) => appendFileSync(${JSON.stringify(journal)}, event + ' ' + token + '\\n')
 

@@ -15,7 +15,7 @@ const cli = 'services/quorate/src/main.ts'
 
 /** Starts the service. Returns its standard output. */
 const start = (node: ClusterNode, ...options: string[]): Readable =>
-  node.spawn(process.execPath, [...process.execArgv, cli, 'serve', ...options]).stdout
+  node.spawn(process.execPath, [...process.execArgv, cli, 'serve', '--in-memory', ...options]).stdout
 
 /** Returns the messages of a log, which is JSON because stdout is not a terminal. */
 function readMessages(output: Readable): readonly string[] {

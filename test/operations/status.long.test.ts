@@ -14,7 +14,7 @@ let cluster: CorosyncCluster
 const services = new Map<number, ChildProcess>()
 
 function start(nodeid: number): void {
-  const args = [...process.execArgv, cli, 'serve', '--host', '0.0.0.0', '--insecure']
+  const args = [...process.execArgv, cli, 'serve', '--in-memory', '--host', '0.0.0.0', '--insecure']
   services.set(nodeid, cluster.node(nodeid).spawn(process.execPath, args, { stdio: 'ignore' }))
 }
 

@@ -118,7 +118,7 @@ test('three nodes serve only clients with a known token', async () => {
 })
 
 unlessSample(test)("SIGTERM stops a service that is still waiting for its node's vote", async () => {
-  const second = cluster.node(1).spawn(process.execPath, [...quorate, 'serve'], {
+  const second = cluster.node(1).spawn(process.execPath, [...quorate, 'serve', '--in-memory'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exit = once(second, 'exit')

@@ -51,6 +51,7 @@ const replica = await openReplica({
   group,
   voters,
   storage,
+  inMemory: storage === undefined,
   // The determinism guard is off, as in production.
   guard: false,
   transport: createTransport(),

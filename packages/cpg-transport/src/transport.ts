@@ -74,6 +74,7 @@ export function cpgTransport({
   const limits = { messageBytesMax, queueBytesMax, queueMessagesMax, packBytesMax }
 
   return {
+    reach: 'cluster',
     join: async (group, listener, directListener) => {
       checkJoin(group, listener, directListener)
 

@@ -10,7 +10,7 @@ const pollIntervalMs = 100
 const name = `${process.argv[2]}`
 const machine = defineMachine({ name, version: 1, initial: () => ({}), reducers: { touch() {} } })
 
-await using node = await startNode(defineService({ machine }), { log: null })
+await using node = await startNode(defineService({ machine }), { inMemory: true, log: null })
 await node.replica.submit.touch()
 console.log(`process ${process.pid} commits`)
 

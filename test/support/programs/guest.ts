@@ -68,7 +68,7 @@ async function useNode({ dev }: { readonly dev: boolean }): Promise<void> {
   const { connect } = await import('@quorate/client')
 
   const service = defineService({ machine: await importMachine() })
-  await using node = await startNode(service, { dev, port: 0 })
+  await using node = await startNode(service, { dev, inMemory: true, port: 0 })
   await node.replica.submit.add()
 
   await using client = connect(node.urls, { deadlineMs: 300_000 })

@@ -28,7 +28,13 @@ serve({
   /** Opens a replica. Returns 'open' or the code of the error. */
   async open(timeoutMs: number) {
     const signal = AbortSignal.timeout(timeoutMs)
-    const opening = openReplica({ machine, group: 'patient', transport: cpgTransport(), signal })
+    const opening = openReplica({
+      machine,
+      group: 'patient',
+      transport: cpgTransport(),
+      inMemory: true,
+      signal,
+    })
     return opening.then(
       () => 'open',
       ({ code }) => code,

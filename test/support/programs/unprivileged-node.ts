@@ -14,9 +14,9 @@ await cmap.close()
 becomeNobody()
 
 try {
-  await using node = await startNode(defineService({ machine }))
+  await using node = await startNode(defineService({ machine }), { inMemory: true })
   console.log(...node.urls)
-  await startNode(defineService({ machine }))
+  await startNode(defineService({ machine }), { inMemory: true })
 } catch (error) {
   console.log((error as Error).message)
 }

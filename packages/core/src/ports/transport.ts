@@ -257,8 +257,11 @@ export interface FailureDetection {
  * that delivers it.
  */
 export interface Transport {
-  /** `'process'` if all nodes live in this process. That affects only the defaults of `openReplica`. */
-  readonly reach?: 'process'
+  /**
+   * `'process'` if all nodes live in this process, and `'cluster'` if they are the hosts of a real cluster.
+   * That affects only the defaults of `openReplica`: on a cluster, a voter needs `storage` or `inMemory`.
+   */
+  readonly reach?: 'process' | 'cluster'
 
   /**
    * Returns the id of this node. Replicas need it before `join`, to lock the vote of the node.

@@ -94,6 +94,7 @@ export interface Options extends DevOption {
   readonly port: number
   readonly directPort: number
   readonly storage?: string | undefined
+  readonly inMemory?: true | undefined
   readonly policy?: 'majority' | 'votequorum' | undefined
   readonly acceptHistory?: number | undefined
   readonly insecure?: true | undefined
@@ -242,7 +243,16 @@ function addCommonOptions<M extends Machine, Own>(cli: Command, program: Service
       '--advertise <url>',
       'where clients and web pages on other hosts reach this node (default: the address that it listens on; if it listens on all, the address of this node in corosync.conf)',
     )
-    .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
+    .option(
+      '--storage <dir>',
+      'keep the state in this folder, so that it survives a restart of all nodes. Required, except with --in-memory or --dev',
+    )
+    .addOption(
+      new Option(
+        '--in-memory',
+        'run without --storage. Confirmed writes can be lost if a majority of the voters stops at the same time',
+      ).conflicts('storage'),
+    )
     .addOption(
       cli
         .createOption(
@@ -360,7 +370,7 @@ async function runUntilStopped<M extends Machine, Own>(
 
 /** Picks the common options, because a service-specific option's name may mean something else to a node. */
 function toStartOptions(options: Options): StartOptions {
-  const { group, storage, dev, policy, acceptHistory, configPrefix } = options
+  const { group, storage, inMemory, dev, policy, acceptHistory, configPrefix } = options
   const { host, port, directPort, advertise, allowHost: allowedHosts = [] } = options
 
   // With --dev, the verbs reach the nodes through their ports rather than through an operator socket.
@@ -369,7 +379,7 @@ function toStartOptions(options: Options): StartOptions {
   const operator = omitsSocket ? null : options.operator
 
   const access = { host, port, directPort, advertise, insecure, allowedHosts, operator }
-  return { group, storage, dev, policy, acceptHistory, configPrefix, ...access }
+  return { group, storage, inMemory, dev, policy, acceptHistory, configPrefix, ...access }
 }
 
 /** Keeps systemd informed until `stopping` resolves, and then drains the node. */

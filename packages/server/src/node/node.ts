@@ -242,6 +242,7 @@ function openNodeReplica(
     votersMax,
     policy,
     storage,
+    inMemory: options.inMemory,
     acceptHistory,
     guard: options.guard,
     history,

@@ -20,8 +20,14 @@ export interface NodeOptions extends AccessOptions {
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
 
-  /** If this comes from `openStorage`, the metrics cover its syncs, and the status reports its archives. */
+  /**
+   * A node on Corosync needs this option or `inMemory`. If it comes from `openStorage`, the metrics cover its
+   * syncs, and the status reports its archives.
+   */
   readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync' | 'archiveCount'>>) | undefined
+
+  /** As in `openReplica`. */
+  readonly inMemory?: ReplicaOptions['inMemory']
 
   /** As in `openReplica`. */
   readonly acceptHistory?: ReplicaOptions['acceptHistory']

@@ -78,7 +78,8 @@ export async function serveReplica(
   replica = await openWithRetries(async () => {
     // A failed attempt closes the storage, so each attempt needs new ports.
     const ports = await makePorts(settings)
-    return openWith({ machine: registers, ...ports, group, voters, limits })
+    const inMemory = ports.storage === undefined
+    return openWith({ machine: registers, ...ports, inMemory, group, voters, limits })
   })
 
   for (const name of reportedEvents) {

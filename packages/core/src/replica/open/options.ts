@@ -58,9 +58,16 @@ export interface ReplicaOptions<M extends Machine = Machine> {
 
   /**
    * Where the replica persists its data, such as the result of `openStorage()` from `@quorate/storage`. The
-   * replica takes ownership of it and closes it. Default: data is kept only in memory.
+   * replica takes ownership of it and closes it. A voter on Corosync needs this option or `inMemory`. Any other
+   * replica keeps its data only in memory by default.
    */
   readonly storage?: Storage | undefined
+
+  /**
+   * Lets a voter on Corosync run without `storage`. Confirmed commands can then be lost if a majority of the
+   * voters stops at the same time. It has no effect with `storage`. Default: `false`.
+   */
+  readonly inMemory?: boolean | undefined
 
   /** Default: the system clock. Tests can pass their own. */
   readonly clock?: Clock | undefined
@@ -139,6 +146,7 @@ const optionNames = namesOf<ReplicaOptions>({
   votersMax: true,
   role: true,
   storage: true,
+  inMemory: true,
   clock: true,
   policy: true,
   overload: true,
@@ -192,6 +200,42 @@ export function checkOptions(options: ReplicaOptions): void {
 
   checkPositiveInteger('votersMax', options.votersMax)
   checkPositiveInteger('acceptHistory', options.acceptHistory)
+
+  checkStorageChoice(options, {
+    prefix: 'openReplica: ',
+    storage: 'storage: await openStorage({ path }), from @quorate/storage',
+    inMemory: 'inMemory: true',
+  })
+}
+
+/** The options that decide where a replica keeps its data. */
+interface StorageChoice extends Pick<ReplicaOptions, 'transport' | 'role' | 'inMemory'> {
+  /** A storage backend, or the path of a data directory. */
+  readonly storage?: Storage | string | undefined
+}
+
+/** The words with which an error names the options of its caller. */
+export interface StorageWording {
+  readonly prefix: string
+  readonly storage: string
+  readonly inMemory: string
+}
+
+/**
+ * Checks that a voter on a cluster has storage, unless it has chosen memory. A forgotten option or an empty
+ * variable would otherwise go unnoticed until a restart loses the data.
+ */
+export function checkStorageChoice(choice: StorageChoice, wording: StorageWording): void {
+  const { transport, role = 'voter', storage, inMemory = false } = choice
+  checkChoice(`${wording.prefix}inMemory`, inMemory, [true, false])
+
+  const needsStorage = transport.reach === 'cluster' && role === 'voter' && !inMemory
+  if (!needsStorage || storage) return
+
+  badOption(
+    `${wording.prefix}storage is missing, so this voter would lose its data at every restart. ` +
+      `Pass ${wording.storage}. To accept that loss, pass ${wording.inMemory}`,
+  )
 }
 
 /** Catches the mistakes that TypeScript would, for callers who do not use it. */

@@ -67,7 +67,7 @@ function noStorageProblem(): FoundProblem {
   return {
     code: 'no-storage',
     message: 'The data is only in RAM, and this node loses it when it stops',
-    hint: `Start the service with ${phrase({ cli: '--storage DIR', code: "the option 'storage'" })}`,
+    hint: `Start the service with ${phrase({ cli: '--storage DIR instead of --in-memory', code: "the option 'storage'" })}`,
   }
 }
 

@@ -3,7 +3,8 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { Cmap, CorosyncError, liveConfig, quorum } from '@quorate/cmap-config'
-import type { Machine, Replica } from '@quorate/core'
+import type { Machine, Replica, Transport } from '@quorate/core'
+import { checkStorageChoice, type StorageWording } from '@quorate/core/internal'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import type { Logger } from 'pino'
@@ -31,11 +32,14 @@ export async function runOnCorosync<M extends Machine>(
   await using stats = await Cmap.open({ map: 'stats' })
   await using quorumSettings = await liveConfig({ map, ...quorum })
 
-  const { group, host, port, log, operator: socketPath = defaultSocket(group) } = options
+  const { group, host, port, directPort = 0, log, operator: socketPath = defaultSocket(group) } = options
+  const transport = cpgTransport({ directPort })
+  checkStorageChoice({ transport, storage: options.storage, inMemory: options.inMemory }, phraseStorage())
+
   if (socketPath !== null) createSocketDirectory(socketPath)
 
-  const storagePath = options.storage === undefined ? undefined : resolve(options.storage)
-  const node = await openCorosyncNode(service, options, { map, stats, storagePath })
+  const storagePath = options.storage ? resolve(options.storage) : undefined
+  const node = await openCorosyncNode(service, options, { map, stats, transport, storagePath })
 
   try {
     watchDisk(node.service, storagePath)
@@ -58,19 +62,30 @@ export async function runOnCorosync<M extends Machine>(
   }
 }
 
+function phraseStorage(): StorageWording {
+  return {
+    prefix: phrase({ cli: 'The ', code: 'startNode: ' }),
+    storage: phrase({
+      cli: '--storage DIR, or set QUORATE_STORAGE',
+      code: "a data directory in the option 'storage'",
+    }),
+    inMemory: phrase({ cli: '--in-memory', code: 'inMemory: true' }),
+  }
+}
+
 interface HostResources {
   readonly map: Cmap
   readonly stats: Cmap
+  readonly transport: Transport
   readonly storagePath: string | undefined
 }
 
 async function openCorosyncNode<M extends Machine>(
   service: Service<M>,
   options: RunOptions<M>,
-  { map, stats, storagePath }: HostResources,
+  { map, stats, transport, storagePath }: HostResources,
 ): Promise<OpenNode<M>> {
-  const { host, port, directPort = 0, log } = options
-  const transport = cpgTransport({ directPort })
+  const { host, port, log } = options
   const storage = storagePath === undefined ? undefined : await openStorage({ path: storagePath })
 
   async function open(): Promise<OpenNode<M>> {

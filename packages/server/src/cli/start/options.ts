@@ -12,8 +12,14 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
   /** Name of the group of replicas. Default: the name of the machine. */
   readonly group?: string | undefined
 
-  /** The data directory. Default: none, so the data is lost when all nodes stop. */
+  /** The data directory. It is required, except with `inMemory` or `dev`. */
   readonly storage?: string | undefined
+
+  /**
+   * Lets the node run without `storage`. Confirmed commands can then be lost if a majority of the voters stops
+   * at the same time. It has no effect with `storage`. Default: false.
+   */
+  readonly inMemory?: boolean | undefined
 
   /**
    * If true, runs three nodes and the playground in this process, without Corosync. They have their own

@@ -54,7 +54,8 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
  * ```
  *
  * @throws {CorosyncError} if Corosync is not running or does not admit this user
- * @throws {QuorateError} `Aborted` if the signal cancels the startup, or any other error from `openReplica`
+ * @throws {QuorateError} `BadOption` without `storage`, `inMemory` or `dev`, `Aborted` if the signal cancels the
+ * startup, or any other error from `openReplica`
  * @throws {Error} if the data directory, the socket or a port is in use or not accessible. Nothing stays open
  * after an error
  */
