@@ -131,8 +131,19 @@ test('a non-root user is told which checks were skipped', async () => {
 
 test('the access check fails if Corosync does not admit the service user', async () => {
   await admitService(false)
-  match((await diagnose())('access'), /^failed: .*CS_ERR_ACCESS.*uidgid/)
+  match((await diagnose())('access'), /^failed: .*CS_ERR_ACCESS.*quorate cluster attach/)
   await admitService(true)
+})
+
+test('the service user needs no access before the host is set up', async () => {
+  await admitService(false)
+  await shell(`mv ${conf} ${conf}.away; mv ${key} ${key}.away`)
+
+  const finding = await diagnose()
+
+  await shell(`mv ${conf}.away ${conf}; mv ${key}.away ${key}`)
+  await admitService(true)
+  match(finding('access'), /^ok: .*does not admit.*yet/)
 })
 
 test('an error in corosync.conf and a missing or world-readable key are reported', async () => {

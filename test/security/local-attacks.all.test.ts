@@ -251,8 +251,11 @@ test('a revoked join token admits no host, and a used token admits no second hos
   match((await c.exec(`${/quorate cluster join .*/.exec(printed)}`)).stderr, /revoked/)
 })
 
-test("on another owner's cluster, the package changes nothing, and the fix that `doctor` suggests works", async () => {
+test("on another owner's cluster, the package admits nobody, and the fix that `doctor` suggests works", async () => {
   await c.run('corosync-keygen; systemctl restart corosync; apt install --reinstall ./quorate.deb')
+  is((await diagnose(c, 'access')).result, 'failed')
+
+  await c.run('quorate cluster attach --allow-root-access')
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), true)
 

@@ -32,6 +32,7 @@ test('every status but CS_OK throws an error that names the status and the C fun
 test('the hint says what to do, and is part of the message', () => {
   const error = catchStatusError(statuses.CS_ERR_ACCESS)
 
+  match(error.hint ?? '', /sandbox.*become root.*quorate cluster attach/)
   match(error.hint ?? '', 'uid: NAME')
   match(error.hint ?? '', 'corosync-cfgtool -R')
   match(error.message, error.hint ?? '')

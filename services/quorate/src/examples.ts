@@ -23,6 +23,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
 
   // Setting up a cluster
   'quorate cluster': ['quorate cluster init', 'quorate cluster token create', 'quorate cluster remove b'],
+  'quorate cluster attach': ['quorate cluster attach', 'quorate cluster attach --allow-root-access'],
   'quorate cluster init': [
     'quorate cluster init',
     'quorate cluster init --address 10.0.0.1 --address 10.0.1.1 --patient',

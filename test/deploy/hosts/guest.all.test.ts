@@ -1,17 +1,45 @@
 // The package and a user's service as guests on two hosts that pcs manages.
 
+import { readFileSync } from 'node:fs'
 import { sandboxCommand } from 'quorate'
 import { equal, is, match, not } from 'uvu/assert'
+import { home } from '../../support/deploy/host.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
-import { bootPcsCluster, caseOf, cluster, host, hostSuite, hosts, runCase, untilReady } from './set-up.ts'
+import {
+  attachCommand,
+  bootPcsCluster,
+  caseOf,
+  cluster,
+  host,
+  hostSuite,
+  hosts,
+  readJoinCommand,
+  runCase,
+  untilReady,
+} from './set-up.ts'
+import { sharedConffilePackage } from './shared-builds.ts'
 
 const test = hostSuite('guest')
 
 const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
 const asNotes = 'setpriv --reuid=notes --regid=notes --clear-groups'
 
-test("installing the package warns that the service gains root's file access", async () => {
+const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
+const installCommand = 'apt install ./quorate_0.2.0_amd64.deb 2>&1'
+
+const readCorosyncPid = (id: number): Promise<string> =>
+  host(id).run('systemctl show --property=MainPID corosync')
+
+/** Returns whether the user quorate can use Corosync, also after Corosync has read uidgid.d again. */
+async function isAdmitted(id: number): Promise<boolean> {
+  await host(id).run('corosync-cfgtool -R')
+  const { code, stderr } = await host(id).exec(`${asService} corosync-cmapctl totem.cluster_name`)
+  if (code !== 0) match(stderr, 'CS_ERR_ACCESS')
+  return code === 0
+}
+
+test('installing the package does not admit its user to a Corosync without a sandbox, and says so', async () => {
   await bootPcsCluster()
   await host(1).run('pcs cluster start --all --wait=300')
   await copyNotes('notes.mjs', 1)
@@ -20,18 +48,39 @@ test("installing the package warns that the service gains root's file access", a
     await target.run('chmod 600 /etc/default/notes')
   }
 
-  const printed: string[] = []
-  for (const target of hosts) {
-    printed.push(
-      await target.run(`apt install ./quorate_0.2.0_amd64.deb 2>&1
-        echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
-    )
-  }
+  const pid = await readCorosyncPid(1)
+
+  const printed = await host(1).run(installCommand)
+
+  is(await isAdmitted(1), false)
+  is(await readCorosyncPid(1), pid)
+  match(printed, /user quorate could become root.*--allow-root-access/)
+  not.match(printed, /timed out|Could not execute/)
+  for (const command of sandboxCommand.split(' && ')) match(printed, command)
+})
+
+test('until the user is admitted, the service stays stopped, and each command names the cause', async () => {
+  const advice = /quorate cluster attach/
+
+  is((await host(1).exec('systemctl is-active quorate')).stdout, 'inactive\n')
+  match((await host(1).exec('quorate status')).stderr, advice)
+  match(await doctor(1), /^FAILED +access .*\n.*quorate cluster attach/m)
+  match((await host(1).exec(`cd /; ${asService} quorate serve --storage /tmp/data 2>&1`)).stdout, advice)
+
+  await checkFails(1, 'quorate cluster attach', /user quorate could become root.*--allow-root-access/)
+  is(await isAdmitted(1), false)
+})
+
+test('--allow-root-access admits the user, and an upgrade keeps the admission of a conffile', async () => {
+  const setPolicy = 'echo QUORATE_POLICY=votequorum >>/etc/default/quorate'
+  match(await host(1).run(`${setPolicy}; ${attachCommand} 2>&1`), /user quorate can become root/)
+
+  host(2).write(`${home}/old.deb`, readFileSync(await sharedConffilePackage()))
+  await host(2).run(`apt install ./old.deb; ${setPolicy}`)
+  not.match(await host(2).run(installCommand), 'become root')
 
   await untilReady()
-
-  match(`${printed}`, /user quorate can become root/)
-  for (const command of sandboxCommand.split(' && ')) match(`${printed}`, command)
+  equal([await isAdmitted(1), await isAdmitted(2)], [true, true])
 })
 
 test('`install` gives the same warning, and changes nothing without --allow-root-access', async () => {
@@ -158,7 +207,15 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   equal(await readPids(), before)
 })
 
-test('the steps in deploy.md for an existing cluster sandbox Corosync, and fix the latency warning', async () => {
+test('removing the package revokes the admission, and installing it again does not restore it', async () => {
+  match(await host(2).run('apt remove quorate 2>&1'), 'corosync-cfgtool -R')
+  is(await isAdmitted(2), false)
+
+  await host(2).run(installCommand)
+  is(await isAdmitted(2), false)
+})
+
+test('the steps in deploy.md sandbox Corosync, admit the user, and fix the latency warning', async () => {
   const before = await doctor(1)
 
   match(before, /^warning +sandbox /m)
@@ -166,9 +223,37 @@ test('the steps in deploy.md for an existing cluster sandbox Corosync, and fix t
   match(before, `"${caseOf('latency')[0]?.text.trim()}"`)
 
   await runCase('sandbox')
+  await runCase('attach')
   await runCase('latency')
   await untilReady()
   for (const id of [1, 2]) await untilOutput(id, 'quorate doctor', /^ok +latency .*\nok +sandbox /m)
+})
+
+test('with the sandbox, installing the package is enough', async () => {
+  await host(2).run('apt remove quorate')
+  is(await isAdmitted(2), false)
+
+  not.match(await host(2).run(installCommand), 'become root')
+  await untilReady()
+})
+
+test('a purge leaves nothing, and the sandbox that Corosync keeps until its restart admits nobody', async () => {
+  for (const target of hosts) await target.run('systemctl stop notes')
+  for (const target of hosts) await target.run('notes uninstall; apt purge quorate')
+  is(await host(1).run('find /etc /var/lib -name "*quorate*"'), '')
+
+  for (const target of hosts) match(await target.run(installCommand), /user quorate could become root/)
+  is(await isAdmitted(1), false)
+})
+
+test('after `pcs cluster destroy`, `cluster init` and `join` each need only one command', async () => {
+  await host(1).run('pcs cluster destroy --all')
+
+  const printed = await host(1).run('quorate cluster init --patient')
+  await host(2).run(readJoinCommand(printed))
+
+  await host(2).run('quorate kv put app/greeting hello')
+  for (const id of [1, 2]) match(await doctor(id), /^ok +access .*^ok +sandbox /ms)
 })
 
 test.run()

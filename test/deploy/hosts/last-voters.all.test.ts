@@ -46,6 +46,7 @@ const harmless = [
   'log',
   'replay',
   'restore',
+  'cluster attach',
   'cluster init',
   'cluster join',
   'cluster resume',

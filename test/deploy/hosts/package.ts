@@ -1,7 +1,11 @@
 // Removing and installing the package. Continues with the hosts of membership.ts.
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { sandboxCommand } from 'quorate'
 import { is, match } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
+import { root } from '../../support/workspace.ts'
 import { host, hostSuite, replace, runCase, runJob } from './set-up.ts'
 
 const test = hostSuite('package')
@@ -15,8 +19,13 @@ test('removing the package keeps the data, and purging it leaves nothing', async
   is(await host(3).run(findLeftovers), '')
 })
 
-test('a host with a running cluster needs nothing but the package', async () => {
-  await host(3).run('systemctl restart corosync')
+test('a host whose Corosync runs in a sandbox needs nothing but the package', async () => {
+  // The purge removed the sandbox.
+  host(3).write(
+    '/etc/quorate/corosync-sandbox.conf',
+    readFileSync(join(root, 'debian/corosync-sandbox.conf')),
+  )
+  await host(3).run(`${sandboxCommand}; systemctl daemon-reload; systemctl restart corosync`)
   await host(3).run('apt install ./quorate_0.3.0_amd64.deb')
 
   is(await host(3).run('systemctl is-active quorate'), 'active\n')

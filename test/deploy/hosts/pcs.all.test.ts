@@ -2,7 +2,7 @@
 // for that.
 
 import { equal, is, match } from 'uvu/assert'
-import { bootPcsCluster, greeting, host, hostSuite, hosts, untilReady } from './set-up.ts'
+import { attachCommand, bootPcsCluster, greeting, host, hostSuite, hosts, untilReady } from './set-up.ts'
 
 const test = hostSuite('pcs')
 
@@ -18,7 +18,7 @@ const simulateBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.
 test('pcs sets up a two-host cluster', bootPcsCluster)
 
 test('neither installing the package nor a boot starts Corosync', async () => {
-  await onBoth('apt install ./quorate_0.2.0_amd64.deb')
+  await onBoth(`apt install ./quorate_0.2.0_amd64.deb; ${attachCommand}`)
   await simulateBoot()
 
   is(await readStates(), 'inactive inactive inactive')

@@ -5,6 +5,7 @@ import type { Status } from '@quorate/client'
 import { equal, is, match, not } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
 import {
+  attachCommand,
   boot,
   bootPcsCluster,
   caseOf,
@@ -21,7 +22,12 @@ import {
 
 const test = hostSuite('policy')
 
-const install = (id: number): Promise<string> => host(id).run('apt install ./quorate_0.2.0_amd64.deb 2>&1')
+/** Installs the package, admits its user, and configures it again, which starts the service and waits for it. */
+const install = (id: number): Promise<string> =>
+  host(id).run(
+    `exec 2>&1; apt install ./quorate_0.2.0_amd64.deb; ${attachCommand} --no-start; dpkg-reconfigure quorate`,
+  )
+
 const status = async (id: number): Promise<string> => (await host(id).exec('quorate status')).stdout
 const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
 
@@ -67,6 +73,7 @@ test('a policy that is set too late stops the service with advice, and a restore
 test('pacemaker.md starts a group with the votequorum policy', async () => {
   await Promise.all(hosts.map((target) => target.run('apt purge quorate; rm -f /var/backups/quorate*')))
   await runCase('policy')
+  for (const target of hosts) await target.run(attachCommand)
   await runCase('alert')
   await untilReady()
 
@@ -77,6 +84,7 @@ test('a third host with another policy is told to change its own, and the others
   await boot(3)
   await installPcs([3])
   await runCase('third-host')
+  await host(3).run(attachCommand)
 
   for (const id of [1, 3]) {
     await waitUntil(async () => /another policy/.test(await status(id)), 'the obstacle')

@@ -100,13 +100,16 @@ export async function bootPcsCluster(): Promise<void> {
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
 }
 
+/** Admits the service to a Corosync that has no sandbox, and starts it if Corosync is running. */
+export const attachCommand = 'quorate cluster attach --allow-root-access'
+
 /** Starts a group with the `votequorum` policy on two fresh hosts with pcs. Pacemaker does not fence. */
 export async function startPcsPair(): Promise<void> {
   await bootPcsCluster()
 
   for (const target of hosts) {
     await target.run(
-      'apt install ./quorate_0.2.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
+      `apt install ./quorate_0.2.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate; ${attachCommand}`,
     )
   }
 

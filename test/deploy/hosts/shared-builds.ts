@@ -1,8 +1,8 @@
 // The Debian system and the packages for booted hosts. They take minutes to build, so the test files of one
 // run share them. The first file that needs a build makes it, while the others wait.
 
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { buildDeb } from '../../../scripts/build-deb.ts'
 import { installDebian } from '../../support/deploy/debian.ts'
 import { lockFile } from '../../support/lock-file.ts'
@@ -40,6 +40,26 @@ export function sharedDebian(): Promise<string> {
 /** Returns the path of Quorate's Debian package. */
 export function sharedPackage(): Promise<string> {
   return buildOnce('package', buildDeb)
+}
+
+/** Returns the path of the same package as version 0.1.0, which admitted its user with a conffile. */
+export function sharedConffilePackage(): Promise<string> {
+  return buildOnce('conffile-package', async (folder) => {
+    const unpacked = temporaryFolder('conffile')
+    await run('dpkg-deb', ['--raw-extract', await sharedPackage(), unpacked])
+
+    const control = join(unpacked, 'DEBIAN/control')
+    writeFileSync(control, readFileSync(control, 'utf8').replace('0.2.0', '0.1.0'))
+
+    const conffile = '/etc/corosync/uidgid.d/quorate'
+    mkdirSync(join(unpacked, dirname(conffile)), { recursive: true })
+    writeFileSync(join(unpacked, conffile), 'uidgid {\n  uid: quorate\n  gid: quorate\n}\n')
+    appendFileSync(join(unpacked, 'DEBIAN/conffiles'), `${conffile}\n`)
+
+    const deb = join(folder, 'quorate_0.1.0_amd64.deb')
+    await run('dpkg-deb', ['-Znone', '--build', unpacked, deb])
+    return deb
+  })
 }
 
 /** Returns the path of the same package as version 0.3.0, for upgrade tests. */

@@ -15,6 +15,7 @@ import { findNode, toCliError, unlessAborted } from '@quorate/server/internal/co
 import { addConnectionOptions, quorate, withClient } from '../connection.ts'
 import { defaultPort } from '../port.ts'
 import type { OutputOptions } from '../text.ts'
+import { attachHost, serviceUser } from './attach.ts'
 import { ClusterClient } from './client.ts'
 import { hostPaths, totemSettings } from './conf.ts'
 import { type JoinToken, parseToken, tokenIdPattern } from './invitation.ts'
@@ -32,6 +33,13 @@ const joinNotes = `
 The host copies Corosync's configuration and key. It also copies /etc/quorate/job-users, unless you have
 edited its own. A host with the name and the address of a dead one takes its place. Other users can see the
 arguments of a command: on a shared host, leave out --token, and paste the token when asked.`
+
+const attachNotes = `
+Run it on each host of a cluster that you, pcs or Proxmox set up, instead of "init" and "join". It writes
+/etc/corosync/uidgid.d/quorate, and never restarts or confines Corosync. Removing the package undoes it.
+
+With its access to Corosync, the user quorate can read and change all groups, and admit other users. Unless
+Corosync runs in a sandbox, it can also become root. The command then needs --allow-root-access.`
 
 const removeNotes = `
 The command drains the node, and waits for its jobs without a timeout. After Ctrl-C, the node stays drained
@@ -57,6 +65,7 @@ export function addClusterCommands(cli: Command, io: Io): void {
 
   addInitCommand(cluster, io)
   addJoinCommand(cluster, io)
+  addAttachCommand(cluster, io)
 
   const token = cluster.command('token').description('create, list and revoke join tokens')
   addTokenCreateCommand(token, io)
@@ -80,6 +89,23 @@ function addInitCommand(parent: Command, io: Io): void {
     .action(({ address: addresses = [], patient, fromBackup: backupPath, json }) => {
       const tokenMs = patient ? patientTokenMs : totemSettings.token
       return runSetUp(() => initCluster({ addresses, tokenMs, backupPath }, io), { json }, io)
+    })
+}
+
+function addAttachCommand(parent: Command, io: Io): void {
+  parent
+    .command('attach')
+    .description("admit the service to an existing cluster's Corosync on this host, and start it")
+    .option('--allow-root-access', 'attach although the user of the service can become root through Corosync')
+    .option('--no-start', 'only admit the user, and do not start the service')
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', attachNotes)
+    .action(async ({ json, ...options }) => {
+      const warning = await attachHost(options)
+      if (warning !== null) io.problem(warning)
+
+      const message = 'Corosync admits the user quorate. To check this host, run "quorate doctor".'
+      await io.out(json ? JSON.stringify({ user: serviceUser }) : message)
     })
 }
 

@@ -10,6 +10,7 @@ import { CliError, plain, UsageError } from '@quorate/server/internal/command-li
 import { execute, readIfExists, replaceFile } from '@quorate/server/internal/commands'
 import { exitCodes } from '../errors.ts'
 import { readTextOrEmpty } from '../text.ts'
+import { admitServiceUser } from './attach.ts'
 import {
   findClusterId,
   formatClusterName,
@@ -109,7 +110,7 @@ export async function checkUnused({ conf, key, storage }: HostPaths = hostPaths)
     throw new CliError(
       exitCodes.failure,
       `${conf} was not written by "quorate cluster", which therefore does not touch it. If this host is part of a ` +
-        'cluster, Quorate already runs on it: see "quorate status". Otherwise, move the file away',
+        'cluster, run "quorate cluster attach" instead. Otherwise, move the file away',
     )
   }
 
@@ -146,6 +147,8 @@ export async function startUnits(
 
   // Debian starts Corosync on 127.0.0.1, and a mere reload cannot move it to another address.
   if (hasConfigChanged || !isInCluster) await execute('systemctl', 'restart', 'corosync')
+
+  await admitServiceUser({})
   await execute('systemctl', 'start', '--no-block', 'quorate')
 }
 

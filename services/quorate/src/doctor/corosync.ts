@@ -5,6 +5,7 @@
 
 import { corosyncServices, findDaemon, ListenerError } from '@quorate/corosync-ffi'
 import {
+  attachHint,
   describeStrays,
   hungCorosyncHint,
   isSandboxed,
@@ -13,6 +14,7 @@ import {
   nameLinks,
   readLinks,
 } from '@quorate/server/internal/commands'
+import { serviceUser } from '../cluster/attach.ts'
 import { hostPaths, sandboxCommand, totemSettings } from '../cluster/conf.ts'
 import { checkCorosyncFiles } from './corosync-files.ts'
 import {
@@ -30,9 +32,6 @@ import { failureReason, isRoot, runTool, type ToolOptions, type ToolRun } from '
 /** Older versions can lose a node's own messages when the ring changes, which breaks F1 of docs/protocol. */
 export const corosyncVersionMin = '3.1.6'
 
-/** The user as which the Debian package runs the service. */
-const serviceUser = 'quorate'
-
 const seeJournal = 'see "journalctl --unit=corosync"'
 const needsDaemon = skipped('This needs a response from Corosync')
 
@@ -43,7 +42,7 @@ export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
   }
 
   const { isSetUp, configuration, encryption } = await checkCorosyncFiles(signal)
-  const daemonVerdicts = await checkDaemon({ shouldRun: isSetUp }, signal)
+  const daemonVerdicts = await checkDaemon({ isSetUp }, signal)
   return { corosync: checkVersion(version.output), configuration, encryption, ...daemonVerdicts }
 }
 
@@ -67,10 +66,12 @@ export function checkVersion(output: string): Verdict {
   return ok(`Corosync ${version} is installed`)
 }
 
-async function checkDaemon(
-  { shouldRun }: { readonly shouldRun: boolean },
-  signal: AbortSignal,
-): Promise<Verdicts> {
+interface HostState {
+  /** False until the host is part of a cluster. Corosync then need not run, or admit the service. */
+  readonly isSetUp: boolean
+}
+
+async function checkDaemon(host: HostState, signal: AbortSignal): Promise<Verdicts> {
   // Corosync's tools trust any process that listens on its sockets, so `findDaemon` must authenticate them
   // all first.
   let pid: number | undefined
@@ -84,8 +85,8 @@ async function checkDaemon(
     return skipDependentChecks(failed(message, hint))
   }
 
-  if (pid !== undefined) return checkRunningDaemon(pid, signal)
-  if (!shouldRun) return skipDependentChecks(ok('Corosync does not run yet. "quorate cluster" starts it'))
+  if (pid !== undefined) return checkRunningDaemon(pid, host, signal)
+  if (!host.isSetUp) return skipDependentChecks(ok('Corosync does not run yet. "quorate cluster" starts it'))
 
   const hint = `Run "systemctl start corosync". If that fails, ${seeJournal}`
   return skipDependentChecks(failed('Corosync does not run', hint))
@@ -95,7 +96,7 @@ function skipDependentChecks(daemon: Verdict): Verdicts {
   return { daemon, access: needsDaemon, links: needsDaemon, latency: needsDaemon, sandbox: needsDaemon }
 }
 
-async function checkRunningDaemon(pid: number, signal: AbortSignal): Promise<Verdicts> {
+async function checkRunningDaemon(pid: number, host: HostState, signal: AbortSignal): Promise<Verdicts> {
   const probe = await probeDaemon({ signal })
   if (probe.outcome !== 'succeeded' && !isDenied(probe)) {
     return { ...skipDependentChecks(explainFailedProbe(probe)), sandbox: checkSandbox(pid) }
@@ -105,7 +106,7 @@ async function checkRunningDaemon(pid: number, signal: AbortSignal): Promise<Ver
   const needsAccess = skipped('Corosync does not admit this user', runAsRootHint)
   return {
     daemon: ok('Corosync runs, and responds'),
-    access: await checkServiceAccess(probe, signal),
+    access: await checkServiceAccess(probe, host, signal),
     links: isAdmitted ? await checkLinks(signal) : needsAccess,
     latency: isAdmitted ? await checkLatency(signal) : needsAccess,
     sandbox: checkSandbox(pid),
@@ -141,7 +142,11 @@ function explainFailedProbe(probe: ToolRun): Verdict {
  *
  * @param callerProbe the probe that was made as the user of this process
  */
-async function checkServiceAccess(callerProbe: ToolRun, signal: AbortSignal): Promise<Verdict> {
+async function checkServiceAccess(
+  callerProbe: ToolRun,
+  host: HostState,
+  signal: AbortSignal,
+): Promise<Verdict> {
   const callerAccess = isDenied(callerProbe)
     ? 'Corosync does not admit this user'
     : 'Corosync admits this user'
@@ -158,11 +163,11 @@ async function checkServiceAccess(callerProbe: ToolRun, signal: AbortSignal): Pr
 
   const probe = isServiceUser ? callerProbe : await probeDaemon({ signal, ...account })
   if (probe.outcome === 'succeeded') return checkAdmittedUsers(signal)
+  if (!host.isSetUp && isDenied(probe)) {
+    return ok(`Corosync does not admit the user ${serviceUser} yet. "quorate cluster" admits it`)
+  }
 
-  return failed(
-    `The user ${serviceUser} cannot use Corosync: ${failureReason(probe)}`,
-    `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
-  )
+  return failed(`The user ${serviceUser} cannot use Corosync: ${failureReason(probe)}`, attachHint)
 }
 
 async function findServiceAccount(signal: AbortSignal): Promise<{ uid: number; gid: number } | null> {
@@ -198,7 +203,7 @@ function checkSandbox(pid: number): Verdict {
   if (isConfined) return ok('Corosync runs in a sandbox')
 
   return warning(
-    `Corosync can write any file, so each user that it admits, such as ${serviceUser}, can become root`,
+    `Corosync can write any file, so each user that it admits can become root`,
     `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,
   )
 }

@@ -19,20 +19,34 @@ export { linkHint, nameLinks, readLinks } from '../../admin/status/links.ts'
 export { hungCorosyncHint } from '../../admin/status/ring-health.ts'
 export { addConventions, findCommand } from '../command-line/conventions.ts'
 export { duration, durationUpTo } from '../command-line/duration.ts'
-export { describeStrays, isSandboxed, listAdmissions } from '../host/corosync-access.ts'
+export {
+  type AccessOptions,
+  checkMayAdmit,
+  describeStrays,
+  isSandboxed,
+  listAdmissions,
+  setCorosyncAccess,
+} from '../host/corosync-access.ts'
 export {
   corosyncPaths,
   findOwnEntry,
   linksMax,
   listLinks,
   listValues,
+  locateAccessFile,
   readNodeList,
 } from '../host/corosync-conf.ts'
 export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
 export { isExposed, listSecretFiles } from '../host/secrets.ts'
 export { listServices } from '../host/services.ts'
-export { findServiceProblem, hasServiceUnit, unresponsive } from '../host/unit-state.ts'
+export {
+  attachHint,
+  findServiceProblem,
+  hasServiceUnit,
+  isCorosyncRunning,
+  unresponsive,
+} from '../host/unit-state.ts'
 export { listSettings } from './config.ts'
 export { Failover } from './failover.ts'
 export { GroupClient } from './group-client.ts'

@@ -1,12 +1,16 @@
-// Inspects which users may connect to the running Corosync, and how much power that gives them (see "Corosync
-// runs as root" in SECURITY.md).
+// Inspects and changes which users may connect to Corosync, and decides whether that gives them too much power
+// (see "Corosync runs as root" in SECURITY.md).
 //
 // Corosync admits a user or group that has a `uidgid.*` key in its map. Any admitted client can add such
 // keys, so we look out for strays: admissions that the host's configuration does not account for.
 
 import { existsSync } from 'node:fs'
+import { exitCodes } from '../command-line/exit-codes.ts'
+import { CliError } from '../command-line/index.ts'
+import { locateAccessFile } from './corosync-conf.ts'
 import { execute } from './execute.ts'
 import { readIfExists } from './files.ts'
+import { readUnit } from './unit-state.ts'
 
 const pacemakerGroup = 'haclient'
 
@@ -28,6 +32,49 @@ export function isSandboxed(pid: number): boolean | null {
   // A process in root's group could still reach the files of other root processes through /proc.
   const hasRootGroup = /^Gid:\t0\t/m.test(status.toString())
   return hasReadOnlyRoot && !hasRootGroup
+}
+
+/**
+ * Returns whether Corosync will start in a sandbox, and runs in one unless it is stopped. An admission
+ * survives a restart, so the running process is not enough: it keeps a sandbox that was since uninstalled.
+ */
+function hasLastingSandbox(): boolean {
+  const { ProtectSystem: protection, Group: group = '', MainPID: pid } = readUnit('corosync') ?? {}
+  const hasRootGroup = ['', '0', 'root'].includes(group)
+  if (protection !== 'strict' || hasRootGroup) return false
+
+  return pid === '0' || isSandboxed(Number(pid)) === true
+}
+
+export interface AccessOptions {
+  /** Admit the user even if it could become root through Corosync. */
+  readonly allowRootAccess?: boolean
+}
+
+/**
+ * Checks that it is acceptable to admit a user to Corosync.
+ *
+ * @param command the command that takes `--allow-root-access`
+ * @returns a warning about the privileges that the user will gain
+ * @throws {CliError} if the user could become root and the operator has not allowed that
+ */
+export function checkMayAdmit(user: string, command: string, { allowRootAccess }: AccessOptions): string {
+  const privileges = 'read and change all groups, and admit other users to Corosync'
+  if (hasLastingSandbox()) return `The user ${user} can ${privileges}`
+
+  const fix =
+    'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/operations/deploy.md'
+  if (allowRootAccess) return `The user ${user} can become root, ${privileges}. ${fix}`
+
+  throw new CliError(
+    exitCodes.failure,
+    `Corosync runs without a sandbox on this host, now or after its next start, and writes any file for the users that it admits. So the user ${user} could become root. It could also ${privileges}. ${fix}. To admit the user anyway, run "${command} --allow-root-access"`,
+  )
+}
+
+/** Updates the running daemon directly, because it reads uidgid.d only when it starts or reloads. */
+export async function setCorosyncAccess(uid: number, access: 'allow' | 'deny'): Promise<void> {
+  await execute('corosync-cmapctl', '-s', `uidgid.uid.${uid}`, 'u8', access === 'allow' ? '1' : '0')
 }
 
 /** A user or a group that Corosync admits, besides root. */
@@ -84,7 +131,7 @@ async function resolveAdmission(
 
   // A new file in uidgid.d has no configured key yet, because Corosync reads it only at its next reload.
   const user = await lookUpName('passwd', id)
-  const hasAccessFile = existsSync(`/etc/corosync/uidgid.d/${user}`)
+  const hasAccessFile = existsSync(locateAccessFile(user))
   return { name: user, key, isStray: !isConfigured && !hasAccessFile }
 }
 

@@ -10,6 +10,11 @@ export const corosyncPaths = {
   key: '/etc/corosync/authkey',
 }
 
+/** Returns the path of the file that admits a service's user to Corosync. */
+export function locateAccessFile(user: string): string {
+  return `/etc/corosync/uidgid.d/${user}`
+}
+
 /** Maximum number of links, which are Corosync's redundant networks between the nodes. */
 export const linksMax = 8
 

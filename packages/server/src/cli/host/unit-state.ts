@@ -4,15 +4,19 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import type { Explanation } from '@quorate/client/internal'
 import { plain } from '../command-line/index.ts'
-import { corosyncPaths } from './corosync-conf.ts'
+import { corosyncPaths, locateAccessFile } from './corosync-conf.ts'
 
 const toolTimeoutMs = 5_000
 
 /** How far back to search the journal for the reason that a service keeps failing. */
 const recentErrorWindowMs = 120_000
 
+/** How to admit the user of the Debian package to Corosync. */
+export const attachHint =
+  'Run "quorate cluster attach". Unless Corosync runs in a sandbox, the user could become root, so the command then needs --allow-root-access'
+
 const unitProperties =
-  'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Environment,ExecStart,BindPaths,RootDirectory,RootImage'
+  'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID,User,Group,ProtectSystem,Environment,ExecStart,BindPaths,RootDirectory,RootImage'
 
 /** Runs a tool and returns its stdout, whatever its exit code. Returns '' if the tool is missing. */
 function runTool(tool: string, ...args: string[]): string {
@@ -37,6 +41,10 @@ export function listEnvironmentFiles(name: string): string[] {
 
 export function hasServiceUnit(name: string): boolean {
   return readUnit(name) !== null
+}
+
+export function isCorosyncRunning(): boolean {
+  return readUnit('corosync')?.['ActiveState'] === 'active'
 }
 
 /**
@@ -68,11 +76,18 @@ export function unresponsive(name: string): Explanation {
 
 /** Diagnoses a service that is not responding. Returns `null` if its unit is active or does not exist. */
 export function findServiceProblem(name: string): Explanation | null {
-  const { ActiveState: state, SubState: subState, NRestarts: restarts } = readUnit(name) ?? {}
+  const { ActiveState: state, SubState: subState, NRestarts: restarts, User: user } = readUnit(name) ?? {}
   if (state === undefined || state === 'active') return null
 
   const corosyncProblem = findCorosyncProblem()
   if (corosyncProblem !== null) return corosyncProblem
+
+  if (user === 'quorate' && !existsSync(locateAccessFile(user))) {
+    return {
+      message: 'The service does not run, because Corosync does not admit the user quorate',
+      hint: attachHint,
+    }
+  }
 
   if (state === 'inactive' || state === 'deactivating') {
     return { message: 'The service is stopped on this host', hint: `Run "systemctl start ${name}"` }

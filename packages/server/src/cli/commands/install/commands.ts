@@ -6,11 +6,12 @@ import type { Status } from '@quorate/client'
 import { ownBuild } from '../../build/own-build.ts'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, type Command, plain } from '../../command-line/index.ts'
+import type { AccessOptions } from '../../host/corosync-access.ts'
 import type { OutputOptions, Shell } from '../shell.ts'
 import { describeUpgrade, waitForSwitch } from '../upgrade.ts'
 import { type InstalledService, locateFiles, type ServicePaths } from './files.ts'
 import { type BuildVersions, checkRemainingVoters, connectToLocalNode } from './group-checks.ts'
-import { type AccessOptions, checkOwnership, listRemainingAccess, removeService } from './host.ts'
+import { checkOwnership, listRemainingAccess, removeService } from './host.ts'
 import { installBuild } from './install-build.ts'
 
 const installHelp = (service: InstalledService, paths: ServicePaths): string => `

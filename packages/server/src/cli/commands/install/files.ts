@@ -3,6 +3,7 @@
 
 import { quote } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
+import { locateAccessFile } from '../../host/corosync-conf.ts'
 import { formatMark } from '../../host/services.ts'
 import { locateSettings } from '../../host/settings.ts'
 
@@ -69,7 +70,7 @@ export function locateFiles({ name, group }: InstalledService): ServicePaths {
     cli: `/usr/local/bin/${name}`,
     unit: `/etc/systemd/system/${name}.service`,
     stopUnit: `/etc/systemd/system/${name}-stop.service`,
-    access: `/etc/corosync/uidgid.d/${name}`,
+    access: locateAccessFile(name),
     settings: locateSettings(name),
     data: `/var/lib/${group}`,
   }
@@ -117,6 +118,7 @@ Description=The replicated service ${name}
 Wants=${name}-stop.service
 After=corosync.service time-sync.target
 ConditionPathExists=/etc/corosync/authkey
+ConditionPathExists=${paths.access}
 StartLimitIntervalSec=0
 JobRunningTimeoutSec=90s
 

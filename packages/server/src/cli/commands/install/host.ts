@@ -8,12 +8,18 @@ import { dirname } from 'node:path'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
-import { describeStrays, isSandboxed, listAdmissions } from '../../host/corosync-access.ts'
+import {
+  type AccessOptions,
+  checkMayAdmit,
+  describeStrays,
+  listAdmissions,
+  setCorosyncAccess,
+} from '../../host/corosync-access.ts'
 import { corosyncPaths, readNodeList } from '../../host/corosync-conf.ts'
 import { execute } from '../../host/execute.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
 import { formatMark } from '../../host/services.ts'
-import { hasServiceUnit, readUnit } from '../../host/unit-state.ts'
+import { hasServiceUnit, isCorosyncRunning, readUnit } from '../../host/unit-state.ts'
 import { executableMode, type Files, formatFiles, type InstalledService, locateFiles } from './files.ts'
 
 /** Identifies the users that `install` created. It goes into the comment field of /etc/passwd. */
@@ -32,11 +38,6 @@ interface User {
   readonly comment: string
 }
 
-export interface AccessOptions {
-  /** Install even if the service's user could become root through Corosync. */
-  readonly allowRootAccess?: boolean
-}
-
 function fail(message: string): never {
   throw new CliError(exitCodes.failure, message)
 }
@@ -45,10 +46,6 @@ async function findUser(name: string): Promise<User | null> {
   const entry = await execute('getent', 'passwd', name).catch(() => '')
   const [_name, _password, uid, _gid, comment = ''] = entry.split(':')
   return uid === undefined ? null : { uid: Number(uid), comment }
-}
-
-function isCorosyncRunning(): boolean {
-  return readUnit('corosync')?.['ActiveState'] === 'active'
 }
 
 function listGeneratedPaths(service: InstalledService): string[] {
@@ -177,21 +174,10 @@ export async function checkCluster(service: InstalledService): Promise<void> {
  * @returns a warning about the privileges that the user will gain, or `null` if it already has access
  * @throws {CliError} if the user could become root and the operator has not allowed that
  */
-export function checkAccess(service: InstalledService, { allowRootAccess }: AccessOptions): string | null {
+export function checkAccess(service: InstalledService, options: AccessOptions): string | null {
   if (existsSync(locateFiles(service).access)) return null
 
-  const { name } = service
-  const privileges = 'read and change all groups, and admit other users to Corosync'
-  const corosyncPid = Number(readUnit('corosync')?.['MainPID'])
-  if (isSandboxed(corosyncPid)) return `The user ${name} can ${privileges}`
-
-  const fix =
-    'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/operations/deploy.md'
-  if (allowRootAccess) return `The user ${name} can become root, ${privileges}. ${fix}`
-
-  fail(
-    `Corosync runs without a sandbox on this host, and writes any file for the users that it admits. So the user ${name} could become root. It could also ${privileges}. ${fix}. To install anyway, add --allow-root-access`,
-  )
+  return checkMayAdmit(service.name, `${process.argv[1]} install`, options)
 }
 
 /** Creates the service's user if necessary, and gives it access to the running Corosync. */
@@ -204,11 +190,6 @@ export async function addUser({ name }: InstalledService): Promise<void> {
 
   const uid = Number(await execute('id', '--user', name))
   await setCorosyncAccess(uid, 'allow')
-}
-
-/** Updates the running daemon directly, because it reads uidgid.d only when it starts or reloads. */
-function setCorosyncAccess(uid: number, access: 'allow' | 'deny'): Promise<string> {
-  return execute('corosync-cmapctl', '-s', `uidgid.uid.${uid}`, 'u8', access === 'allow' ? '1' : '0')
 }
 
 /** Returns warnings about any access to Corosync that remains after `removeService`. */

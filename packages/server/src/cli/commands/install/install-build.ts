@@ -7,19 +7,13 @@ import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { ownBuild } from '../../build/own-build.ts'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
+import type { AccessOptions } from '../../host/corosync-access.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
 import { protectSettings } from '../../host/secrets.ts'
 import { type Shell, warnOnInterrupt } from '../shell.ts'
 import { executableMode, formatFiles, type InstalledService, locateFiles } from './files.ts'
 import { type BuildVersions, checkBuild, checkRemainingVoters } from './group-checks.ts'
-import {
-  type AccessOptions,
-  addUser,
-  checkAccess,
-  checkCluster,
-  checkOwnership,
-  installFiles,
-} from './host.ts'
+import { addUser, checkAccess, checkCluster, checkOwnership, installFiles } from './host.ts'
 import { restartService, type StartOutcome } from './restart.ts'
 
 type SuccessfulStart = Extract<StartOutcome, { state: 'ready' | 'bootstrap' }>
