@@ -6,6 +6,7 @@
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
 import type { FaultyRule, SourceEdit } from './faulty-rule.ts'
+import { faultsInHalt } from './halt.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRecoveredRecord, faultsInRecovery } from './recovery.ts'
 import { faultsInRounds } from './rounds.ts'
@@ -20,6 +21,7 @@ const catalogue = {
   ...faultsInRecoveredRecord,
   ...faultsInEpochs,
   ...faultsInTime,
+  ...faultsInHalt,
   ...faultsInMachine,
   ...faultsInEffects,
   ...faultsInLoop,

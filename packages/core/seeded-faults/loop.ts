@@ -1,4 +1,5 @@
-// Faults in the event loop that the simulator cannot show: its machines take no time, and never diverge.
+// Faults in the event loop that the simulator cannot show: its machines take no time, and never differ in an
+// idle group.
 
 import type { FaultyRule } from './faulty-rule.ts'
 

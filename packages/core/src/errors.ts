@@ -76,6 +76,8 @@ export type QuorateErrorCode =
   | 'VersionTooOld'
   /** This replica's state differs from that of the majority. */
   | 'Diverged'
+  /** The replicas' states differ and none has a majority, so commands and linearizable reads are rejected. */
+  | 'StatesDiffer'
   /** The storage failed, or its content is not consistent. The replica has stopped. */
   | 'StorageFailed'
 

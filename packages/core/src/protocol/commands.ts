@@ -18,6 +18,9 @@ interface Commands {
   /** Commands that have no number yet, by request id, in the order of submission. */
   readonly waiting: Map<number, Uint8Array>
 
+  /** Request ids of the waiting commands that a halt does not affect (R13.9). */
+  readonly exempt: Set<number>
+
   /** Commands that were sent but have no outcome yet, by number, in ascending order. */
   readonly open: Map<number, OpenCommand>
 
@@ -45,11 +48,15 @@ interface OpenCommand {
 
   /** The session in which the command was first sent. It is never sent in any other (R10.2). */
   readonly session: Index
+
+  /** True if a halt does not affect the command (R13.9). */
+  readonly isExempt: boolean
 }
 
 export function createCommandsState(): CommandsState {
   return {
     waiting: new Map(),
+    exempt: new Set(),
     open: new Map(),
     openMax: Number.POSITIVE_INFINITY,
     nextNumber: 1,
@@ -63,12 +70,34 @@ function writable(state: State): Commands {
   return state.commands as Commands
 }
 
-export function onSubmit(state: State, { request, command }: InputOf<'submit'>): void {
+export function onSubmit(state: State, { request, command, isExempt }: InputOf<'submit'>): void {
   writable(state).waiting.set(request, command)
+  if (isExempt) writable(state).exempt.add(request)
 }
 
 export function onWithdraw(state: State, { request }: InputOf<'withdraw'>): void {
   writable(state).waiting.delete(request)
+  writable(state).exempt.delete(request)
+}
+
+/** Rejects the commands that were never sent, because this replica is halted (R13.9). */
+export function rejectWaitingCommands(state: State): void {
+  const { waiting, exempt } = writable(state)
+  const requests = [...waiting.keys()].filter((request) => !exempt.has(request))
+  if (requests.length === 0) return
+
+  for (const request of requests) waiting.delete(request)
+  state.outputs.push({ type: 'rejected-commands', requests })
+}
+
+/**
+ * Withholds the results of the commands that are in flight when a halt starts (R13.9). The commands stay
+ * open, because the machine accepts no later command of the session without them (R10.5).
+ */
+export function abandonSentCommands(state: State): void {
+  const abandoned = [...state.commands.open.values()].filter(({ isExempt }) => !isExempt)
+  const numbers = abandoned.map(({ number }) => number)
+  if (numbers.length > 0) state.outputs.push({ type: 'abandoned-commands', numbers })
 }
 
 export function hasCommandsToSend({ commands }: State): boolean {
@@ -115,7 +144,7 @@ function dequeueResends(state: State): OpenCommand[] | null {
 /** Dequeues commands that were never sent, and numbers them. This requires an open session (R10.2). */
 function dequeueNewCommands(state: State): OpenCommand[] | null {
   const commands = writable(state)
-  const { waiting, session } = commands
+  const { waiting, exempt, session } = commands
   if (waiting.size === 0 || session === 0 || !isWorthSending(state)) return null
 
   const first = commands.nextNumber
@@ -129,7 +158,8 @@ function dequeueNewCommands(state: State): OpenCommand[] | null {
     bytes += command.length
     if (number >= end || !canGrow(state, batch, bytes)) break
 
-    const openCommand = { number, command, session }
+    const isExempt = exempt.delete(request)
+    const openCommand = { number, command, session, isExempt }
     batch.push(openCommand)
     requests.push(request)
     waiting.delete(request)

@@ -3,15 +3,17 @@
 //
 // After certain entries, every replica therefore multicasts a digest (a hash) of its state. A replica stops
 // if a majority of the voters agrees on a different digest than its own. If there is no majority, nobody can
-// tell which state is right, so the replicas only warn the operator. See docs/protocol/invariants.md.
+// tell which state is right, so the replicas halt (halt.ts). See docs/protocol/invariants.md.
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
 import { type Incarnation, type Process, type StoreId, sameProcess } from '../model/identity.ts'
 import { digestFormat, type StoredDigest } from '../model/storage-record.ts'
 import type { DigestMessage } from '../wire/messages.ts'
+import { abandonSentCommands } from './commands.ts'
 import { votersIn } from './counting.ts'
 import { markUnsaved } from './disk.ts'
+import { isHalted } from './halt.ts'
 import type { InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
 import type { ReadOnly, State } from './state.ts'
@@ -41,8 +43,8 @@ interface Digests {
   /** The highest index at which this replica's digest was confirmed. */
   agreedIndex: Index
 
-  /** True from a `states-differ` notice until the voters' states agree again. */
-  statesDiffer: boolean
+  /** The highest index at which no state had a majority; `null` if the voters have agreed since (R13.9). */
+  differsAt: Index | null
 }
 
 export type DigestsState = ReadOnly<Digests>
@@ -54,7 +56,7 @@ interface VoterReport extends ReportedDigest {
 }
 
 export function createDigestsState(source: StoreId, saved: StoredDigest | null): DigestsState {
-  return { reports: new Map(), repeated: new Set(), saved, source, agreedIndex: 0, statesDiffer: false }
+  return { reports: new Map(), repeated: new Set(), saved, source, agreedIndex: 0, differsAt: null }
 }
 
 function writable(state: State): Digests {
@@ -104,12 +106,15 @@ export function saveDigest(state: State, digest: StoredDigest | null): void {
   writable(state).saved = digest
 }
 
-/** Forgets the reports, because the machine's state was replaced with one from `source` (R13.5). */
+/**
+ * Forgets this replica's own digests, because the machine's state was replaced with one from `source`
+ * (R13.5). The other voters' digests remain, as an idle group will not send them again.
+ */
 export function recordRestoredState(state: State, source: StoreId): void {
   const digests = writable(state)
   digests.source = source
-  digests.reports.clear()
   digests.repeated.clear()
+  for (const bySender of digests.reports.values()) bySender.delete(state.self.incarnation)
 }
 
 /** Forgets all digests, because this replica gives up its group (R5.27). */
@@ -117,8 +122,11 @@ export function resetDigests(state: State): void {
   recordRestoredState(state, state.storeId)
 
   const digests = writable(state)
+  digests.reports.clear()
   digests.agreedIndex = 0
   digests.saved = null
+
+  if (isHalted(state)) endHalt(state)
 }
 
 function sendDigest(state: State, index: Index, digest: number): void {
@@ -174,7 +182,7 @@ function checkDigests(state: State, index: Index): void {
   } else if (majority !== undefined || isUnanimous) {
     recordAgreement(state, index)
   } else if (isDisputed && reports.length === countedVoters.length) {
-    reportDifference(state, index, reports)
+    recordDifference(state, index, reports)
   }
 }
 
@@ -200,7 +208,10 @@ function hasMajority(voterSet: VoterSet, reports: readonly VoterReport[], digest
 function recordAgreement(state: State, index: Index): void {
   const digests = writable(state)
   digests.agreedIndex = Math.max(digests.agreedIndex, index)
-  digests.statesDiffer = false
+
+  // A repeated digest can confirm an index from before the states began to differ.
+  if (digests.differsAt !== null && index < digests.differsAt) return
+  if (isHalted(state)) endHalt(state)
 
   // Once confirmed, a state that was copied from a donor counts as this replica's own (R13.5).
   if (digests.source !== state.storeId) {
@@ -209,16 +220,27 @@ function recordAgreement(state: State, index: Index): void {
   }
 }
 
-/** Warns, once, that the states differ and that none of them has a majority (R13.2). */
-function reportDifference(state: State, index: Index, reports: readonly VoterReport[]): void {
-  if (state.digests.statesDiffer) return
-  writable(state).statesDiffer = true
+/** Records that the states differ at `index`, and that none of them has a majority (R13.9). */
+function recordDifference(state: State, index: Index, reports: readonly VoterReport[]): void {
+  const { agreedIndex, differsAt } = state.digests
+  if (index < agreedIndex) return
 
+  writable(state).differsAt = Math.max(index, differsAt ?? 0)
+  if (differsAt === null) startHalt(state, index, reports)
+}
+
+function startHalt(state: State, index: Index, reports: readonly VoterReport[]): void {
   const distinctDigests = [...new Set(reports.map(({ digest }) => digest))]
   const nodeids = distinctDigests.map((digest) =>
     reports.filter((report) => report.digest === digest).map((report) => report.nodeid),
   )
   notify(state, { notice: 'states-differ', after: state.digests.agreedIndex, index, nodeids })
+  abandonSentCommands(state)
+}
+
+function endHalt(state: State): void {
+  writable(state).differsAt = null
+  notify(state, { notice: 'halt-ended' })
 }
 
 function stopAsDiverged(state: State, index: Index): void {

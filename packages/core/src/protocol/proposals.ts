@@ -70,7 +70,7 @@ export function sendProposals(state: State): void {
   if (isTrialEpoch(installed)) return
 
   if (isEstimateAcceptable(state, installed) && !isStalled(state, installed)) {
-    if (state.proposals.tickDue) sendTick(state, installed)
+    if (state.proposals.tickDue && mayTick(state)) sendTick(state, installed)
     if (state.clocks.clockDue && mayTick(state)) sendClock(state, installed)
     sendCommands(state, installed)
   }

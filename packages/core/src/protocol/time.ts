@@ -16,6 +16,7 @@ import type { Install, Probe, PromiseMessage, Seen } from '../wire/messages.ts'
 import { findVoterEpoch, isVoter, reachedByQuorum } from './counting.ts'
 import { markUnsaved } from './disk.ts'
 import type { InstalledState } from './epoch-state.ts'
+import { isHalted } from './halt.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { notify } from './output.ts'
 import { hasOpenRound } from './round/round-state.ts'
@@ -218,8 +219,14 @@ export function isAlignmentDue({ active, installed, view }: State): boolean {
 
 // Timers
 
-/** Whether this member may propose a TICK or CLOCK, which requires the last one to be committed (R5.19). */
-export function mayTick({ proposals, commit }: State): boolean {
+/**
+ * Whether this member may propose a TICK or CLOCK. The last one must be committed (R5.19), and there must be
+ * no halt, because both fire timers (R13.9).
+ */
+export function mayTick(state: State): boolean {
+  if (isHalted(state)) return false
+
+  const { proposals, commit } = state
   return !proposals.tickInFlight && proposals.tickIndex <= commit
 }
 

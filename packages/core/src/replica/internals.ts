@@ -2,8 +2,10 @@
 // rather than an imported function, so that those packages also work with a replica that was created by a
 // different copy of @quorate/core.
 
+import type { QuorateError } from '../errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Stored } from '../ports/storage.ts'
+import { statesDiffer } from './calls/call-errors.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
@@ -37,6 +39,16 @@ export class ReplicaInternals {
    */
   get clock(): Clock {
     return this.#runtime.options.clock
+  }
+
+  /** Equals `status.statesDiffer`, but is cheaper to read. */
+  get isHalted(): boolean {
+    return this.#runtime.loop.isHalted
+  }
+
+  /** Creates the error for a call that is rejected because of `isHalted`. */
+  createHaltError(): QuorateError {
+    return statesDiffer()
   }
 
   /** Like `replica.admin.capture`, but needs no quorum, and so may miss confirmed writes. */

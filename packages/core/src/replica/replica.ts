@@ -55,8 +55,8 @@ export interface BoundReplica<M extends Machine> {
    * const total = await replica.read((state) => state.total)
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`, or during an upgrade
-   * `VersionTooOld` or `VersionTooNew` (see {@link Replica.previous})
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`, `StatesDiffer`, or during
+   * an upgrade `VersionTooOld` or `VersionTooNew` (see {@link Replica.previous})
    */
   read<T>(select: Selector<M, T>, call?: CallOptions): Promise<T>
 }
@@ -279,17 +279,18 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
       return Promise.reject(notAFunction('replica.read: select', select, '(state) => state'))
     }
 
-    return this.#runtime.read(() => select(this.#selectState()), call)
+    return this.#runtime.read(() => select(this.#selectState()), call, 'state')
   }
 
   /**
    * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it
-   * works no matter which version the group runs.
+   * works no matter which version the group runs, and also while the replicas' states differ. It therefore
+   * says nothing about `state`: use `read` to get data.
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   barrier(call: CallOptions = {}): Promise<void> {
-    return this.#runtime.read(() => undefined, call)
+    return this.#runtime.read(() => undefined, call, 'barrier')
   }
 
   /**

@@ -208,6 +208,8 @@ const clientMessages: { readonly [Code in QuorateErrorCode]?: string } = {
     'This node has no majority, so it cannot respond. Ask another node, or wait until enough nodes are back',
   DeadlineExceeded:
     'This node was too slow, and nothing was done. Send the request again, or ask another node',
+  StatesDiffer:
+    'The nodes have different states, and no majority tells which is right. Until an operator repairs the group, it serves only stale reads',
   Closed: 'This node is shutting down. Ask another node',
   Stopped: 'This node has stopped, and its log says why. Ask another node',
 }

@@ -9,6 +9,9 @@
 // those of an idle group. A node that has applied nothing for a while therefore sends a probe, which is a
 // read through the ring (R12.9) and writes nothing. If the silence still lasts too long, the node considers
 // itself cut off.
+//
+// A node whose replica is halted, because the states differ (R13.9), still has its majority, which an operator
+// needs for the repair. Only its long polls and streams are told, as the replica rejects all other calls itself.
 
 import { QuorateError, type Replica } from '@quorate/core'
 import { describeObstacle } from '../admin/status/operator-messages.ts'
@@ -49,7 +52,7 @@ export class Majority {
 
   #probeInFlight: AbortController | null = null
 
-  /** @param onLost called when `check` starts to throw, so that waiting requests fail with the same error */
+  /** @param onLost called when `check` starts to throw or a halt starts, so that waiting requests fail too */
   constructor(replica: Replica, graceMs: () => number, onLost: (error: QuorateError) => void) {
     this.#replica = replica
     this.#graceMs = graceMs
@@ -62,6 +65,7 @@ export class Majority {
       replica.on('down', this.#startGracePeriod),
       replica.on('quorum', this.#reset),
       replica.on('stopped', this.#declareLost),
+      replica.on('halt', this.#handleHalt),
     ]
 
     if (!replica.hasQuorum) this.#startGracePeriod()
@@ -72,13 +76,17 @@ export class Majority {
     return !this.#isCutOff && this.#replica.hasQuorum
   }
 
+  get isHalted(): boolean {
+    return this.#replica.internals.isHalted
+  }
+
   /** How long the group recently took to commit an entry or, if it is idle, to confirm a probe (C2.7). */
   get latencyMs(): number {
     // Use the newer measurement. In an idle group, one slow commit would otherwise extend deadlines forever.
     return this.#probeMs ?? this.#replica.internals.commitMs
   }
 
-  /** Calls `listener` whenever `isPresent` may have changed. Returns a function that unsubscribes it. */
+  /** Calls `listener` whenever `isPresent` or `isHalted` may have changed, until the result is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -151,6 +159,11 @@ export class Majority {
   readonly #declareLost = (): void => {
     this.#isLost = true
     this.#onLost(this.#createError())
+  }
+
+  readonly #handleHalt = (): void => {
+    if (this.isHalted) this.#onLost(this.#replica.internals.createHaltError())
+    this.#notify()
   }
 
   readonly #reset = (): void => {

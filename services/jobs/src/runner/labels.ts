@@ -22,6 +22,7 @@ export class LabelPublisher {
     this.#replica = replica
 
     replica.on('current', () => this.publish(this.#labels))
+    replica.on('halt', ({ isHalted }) => isHalted || this.#announce())
     replica.on('warning', ({ notice }) => {
       if (notice === 'archived') this.#offer()
     })
@@ -56,7 +57,7 @@ export class LabelPublisher {
   #announce(): void {
     const input = { labels: this.#labels, host: hostname(), groupId: this.#replica.status.groupId }
 
-    // This fails if the replica is closed or cut off. It is sent again on the next `current` event.
+    // This fails if the replica is closed, cut off or halted. The next `current` or `halt` event repeats it.
     this.#replica.submit.announce(input).catch(() => {})
   }
 }

@@ -20,7 +20,7 @@ const closeTimeoutMs = 1_000
 const retryDelayMs = 500
 
 /** After any other error, such as that of a closed replica, a retry would fail as well. */
-const retryableCodes: readonly QuorateErrorCode[] = ['SessionExpired', 'Overloaded']
+const retryableCodes: readonly QuorateErrorCode[] = ['SessionExpired', 'Overloaded', 'StatesDiffer']
 
 type AttemptId = Pick<StartedAttempt, 'run' | 'token'>
 

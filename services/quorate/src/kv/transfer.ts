@@ -4,8 +4,10 @@
 // from-etcd.ts and from-file.ts are loaded on demand, because they need the store's package, which would slow
 // down the start of every other command.
 
-import { StoreClient } from '@quorate/client'
+import { type ServiceClient, StoreClient, type StoreOperations } from '@quorate/client'
+import { connectThrough } from '@quorate/client/internal'
 import { type AnyCommand, type Command, type Io, UsageError } from '@quorate/server/internal/command-line'
+import { GroupClient } from '@quorate/server/internal/commands'
 import { withClient } from '../connection.ts'
 import { describeFile, formatCount, jsonHelp, type OutputOptions, readFileOrInput } from '../text.ts'
 import { addEtcdOptions, type EtcdOptions, readEtcdOptions } from './etcd-options.ts'
@@ -17,20 +19,28 @@ interface ImportOptions extends OutputOptions {
   readonly dryRun?: boolean
 }
 
+const keysPerPage = 1000
+
+class ExportClient extends GroupClient {
+  readonly store: ServiceClient<StoreOperations> = connectThrough(this.nodes, 'store')
+}
+
 export function addExportCommand(parent: Command, io: Io): void {
   parent
     .command('export')
     .description('print keys as a file for "quorate kv import", all from one revision')
     .argument('[prefix]', 'only keys that start with this', '')
-    .action((prefix, _, self) =>
-      withClient(StoreClient, self, io, (client) => exportKeys(client, prefix, io)),
+    .option('--stale', 'print what the node last knew, even if it has no majority or the states differ')
+    .action((prefix, { stale = false }, self) =>
+      withClient(ExportClient, self, io, (client) => exportKeys(client, prefix, stale, io)),
     )
 }
 
-async function exportKeys(client: StoreClient, prefix: string, io: Io): Promise<void> {
+async function exportKeys({ store }: ExportClient, prefix: string, stale: boolean, io: Io): Promise<void> {
+  const keys = store.list.list({ prefix, limit: keysPerPage }, { stale })
   let leasedCount = 0
 
-  for await (const { revision: _revision, expiresAtMs, ...content } of client.list(prefix)) {
+  for await (const { revision: _revision, expiresAtMs, ...content } of keys) {
     if (expiresAtMs === null) {
       await io.out(JSON.stringify(content))
     } else {

@@ -30,6 +30,8 @@ const etcdErrors = {
   invalidToken: { code: 'unauthenticated', message: 'invalid auth token' },
   permissionDenied: { code: 'permissionDenied', message: 'permission denied' },
   noLeader: { code: 'unavailable', message: 'no leader' },
+  // etcd's code is `dataLoss`, after which its client abandons its watches. Our halt can end, so they resume.
+  corrupt: { code: 'unavailable', message: 'corrupt cluster' },
   stopped: { code: 'unavailable', message: 'server stopped' },
   timedOut: { code: 'unavailable', message: 'request timed out' },
 } as const
@@ -91,6 +93,8 @@ function fromQuorateError(error: QuorateError, metadata: RpcMetadata): RpcError 
     case 'NoQuorum':
       // A command that may have been applied is always reported as a timeout.
       return error.outcome === 'unknown' ? etcdError('timedOut') : noMajorityError(metadata)
+    case 'StatesDiffer':
+      return etcdError(error.outcome === 'unknown' ? 'timedOut' : 'corrupt')
     case 'Closed':
     case 'Stopped':
       return etcdError('stopped')

@@ -32,10 +32,7 @@ interface HealthQuery {
   readonly verbose?: string
 }
 
-/**
- * Only `linearizable_read` can fail here. A node that responds at all can read its local state, and it
- * replaces that state if it diverges from the other nodes.
- */
+/** `serializable_read` cannot fail here, because a node that responds at all can read its local state. */
 const checksByPath = {
   '/livez': 'serializable_read',
   '/livez/serializable_read': 'serializable_read',
@@ -59,8 +56,8 @@ export function addHealthRoutes(app: Routes, node: StoreNode): void {
 
   for (const [path, check] of Object.entries(checksByPath)) {
     app.get(path, routeOptions(), async (request, reply) => {
-      const hasPassed = check !== 'linearizable_read' || (await probeMajority(node))
-      if (!hasPassed) return reply.code(503).send(`[-]${check} failed: ${etcdError('noLeader').message}\n`)
+      const failure = await runCheck(node, check)
+      if (failure !== null) return reply.code(503).send(`[-]${check} failed: ${failure.message}\n`)
 
       // `exclude` has no effect on the path of an individual check.
       const query = request.query as HealthQuery
@@ -71,6 +68,16 @@ export function addHealthRoutes(app: Routes, node: StoreNode): void {
   }
 }
 
+/** Returns why a check fails, or `null` if it passes. */
+async function runCheck(node: StoreNode, check: string): Promise<RpcError | null> {
+  if (check === 'serializable_read') return null
+  if (node.replica.internals.isHalted) return etcdError('corrupt')
+  if (check === 'data_corruption') return null
+
+  const hasMajority = await probeMajority(node)
+  return hasMajority ? null : etcdError('noLeader')
+}
+
 function isExcluded({ exclude }: HealthQuery, name: string): boolean {
   return Array.isArray(exclude) ? exclude.includes(name) : exclude === name
 }
@@ -79,6 +86,7 @@ function isExcluded({ exclude }: HealthQuery, name: string): boolean {
 async function findProblem(node: StoreNode, query: HealthQuery): Promise<string | null> {
   if (!node.isReadable) return 'RAFT NO LEADER'
   if (hasNoSpace(node) && !isExcluded(query, 'NOSPACE')) return 'ALARM NOSPACE'
+  if (node.replica.internals.isHalted && !isExcluded(query, 'CORRUPT')) return 'ALARM CORRUPT'
   if (query.serializable === 'true') return null
 
   const hasMajority = await probeMajority(node)

@@ -139,6 +139,7 @@ function readStatus({ store: { node }, header }: Etcd): object {
   const errors: string[] = []
   if (!hasMajority) errors.push(etcdError('noLeader').message)
   if (hasNoSpace(node)) errors.push(`memberID:${node.nodeid} alarm:NOSPACE `)
+  if (replica.internals.isHalted) errors.push(`memberID:${node.nodeid} alarm:CORRUPT `)
 
   return {
     header: header(state.revision),
@@ -210,7 +211,9 @@ function snapshotMethod({ store: { node } }: Etcd): Method {
     async *stream(_, call) {
       const releaseQuota = quota.take(call.identity.name)
       try {
-        const state = await node.read((current) => current)
+        // Unlike a read, a barrier also works while the states differ, when a backup matters most.
+        await node.barrier()
+        const { state } = node
         call.keepState()
 
         for await (const blob of node.yielding(encodeSnapshot(state))) {

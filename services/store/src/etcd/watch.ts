@@ -172,7 +172,7 @@ class WatchStream {
     const { identity } = this.#call
 
     // Catch up first, or a client that fails over from another node could see the revision go backwards.
-    await this.#etcd.store.node.barrier()
+    await this.#etcd.store.node.read(() => undefined)
 
     // An empty key stands for the smallest possible key.
     const key = request.key.length === 0 ? Uint8Array.of(0) : request.key

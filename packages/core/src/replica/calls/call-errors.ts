@@ -94,6 +94,16 @@ export function lostByDivergence(): QuorateError {
   )
 }
 
+/** The error of a call that a halt prevents (R13.9). */
+export function statesDiffer(outcome?: Outcome): QuorateError {
+  return new QuorateError(
+    'StatesDiffer',
+    "The replicas' states differ, and no majority tells which is right, so commands and linearizable reads " +
+      'are rejected. Do not restart any replica yet. Follow "The states differ" in docs/operations/incidents.md',
+    { outcome },
+  )
+}
+
 // Lost contact with the group
 
 /** @param applied the last applied index. At 0, the state is only the machine's initial one. */

@@ -6,7 +6,7 @@ import { TransientMap } from '@quorate/util'
 import { QuorateError } from '../../errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Input } from '../../protocol/input.ts'
-import { callCancelled, copyError } from './call-errors.ts'
+import { callCancelled, copyError, statesDiffer } from './call-errors.ts'
 import { type CallOptions, checkCallOptions, onCancel, throwIfAborted } from './call-options.ts'
 
 interface ReadsOptions {
@@ -19,11 +19,17 @@ interface ReadsOptions {
   input(input: Input): void
 }
 
-/** Whether a read may use the direct channel between members, or must go through Corosync's ring. */
-export type ReadRoute = 'any' | 'ring'
+/**
+ * What a read is for:
+ *
+ * - `state` returns the machine's data to the application, and is the only kind that a halt rejects (R13.9).
+ * - `barrier` waits for the log, as backups and changes of the metadata do.
+ * - `probe` is a barrier that must go through Corosync's ring, and not the direct channel between members.
+ */
+export type ReadKind = 'state' | 'barrier' | 'probe'
 
 interface OpenRead {
-  readonly viaRing: boolean
+  readonly kind: ReadKind
 
   /** Serves the read from the current state, or rejects it if an error is given. */
   settle(error?: Error): void
@@ -47,7 +53,7 @@ export class Reads {
   }
 
   /** Waits until the state is recent enough, and then returns the result of `select`. */
-  read<T>(select: () => T, call: CallOptions, route: ReadRoute): Promise<T> {
+  read<T>(select: () => T, call: CallOptions, kind: ReadKind): Promise<T> {
     return new Promise((resolve, reject) => {
       checkCallOptions(call)
       throwIfAborted(call)
@@ -74,35 +80,44 @@ export class Reads {
         }
       }
 
-      const viaRing = route === 'ring'
-      this.#openReads.set(id, { viaRing, settle })
-      this.#options.input({ type: 'read', read: id, viaRing })
+      this.#openReads.set(id, { kind, settle })
+      this.#passToEngine(id, kind)
     })
   }
 
   /** Serves the reads for which the engine has found the state recent enough. */
   serve(ids: readonly number[]): void {
-    for (const id of ids) {
-      const read = this.#openReads.get(id)
-      this.#openReads.delete(id)
-      this.#abandonedIds.delete(id)
-      read?.settle()
-    }
+    for (const id of ids) this.#remove(id)?.settle()
+  }
+
+  /** Rejects the reads that the engine will not serve, because the replica is halted. */
+  reject(ids: readonly number[]): void {
+    for (const id of ids) this.#remove(id)?.settle(statesDiffer())
   }
 
   /** Registers all open reads with the new engine after the replica has started over. */
   resubmit(): void {
     this.#abandonedIds.clear()
 
-    for (const [id, { viaRing }] of this.#openReads) {
-      this.#options.input({ type: 'read', read: id, viaRing })
-    }
+    for (const [id, { kind }] of this.#openReads) this.#passToEngine(id, kind)
   }
 
   rejectAll(error: QuorateError): void {
     for (const id of [...this.#openReads.keys()]) {
       this.#abandon(id, copyError(error))
     }
+  }
+
+  #passToEngine(id: number, kind: ReadKind): void {
+    this.#options.input({ type: 'read', read: id, viaRing: kind === 'probe', isExempt: kind !== 'state' })
+  }
+
+  /** Forgets a read that the engine has completed. Returns it, unless it was abandoned earlier. */
+  #remove(id: number): OpenRead | undefined {
+    const read = this.#openReads.get(id)
+    this.#openReads.delete(id)
+    this.#abandonedIds.delete(id)
+    return read
   }
 
   #checkCapacity(): void {

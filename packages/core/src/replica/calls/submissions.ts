@@ -22,6 +22,7 @@ import {
   lostByDivergence,
   overloaded,
   sessionExpired,
+  statesDiffer,
   withCommandName,
 } from './call-errors.ts'
 import {
@@ -68,6 +69,12 @@ interface Submission {
   /** The number in this replica's session; 0 until the command is sent. */
   number: number
 }
+
+/**
+ * The commands that a halt does not affect (R13.9). An operator needs them for tokens and for stopping a
+ * node, and their results do not depend on the machine's state.
+ */
+const exemptCommands: ReadonlySet<string> = new Set(['$metadata', '$report', '$drain'])
 
 const noop = (): void => {}
 
@@ -197,14 +204,34 @@ export class Submissions {
     }
   }
 
+  /** Rejects admitted commands that the engine will not send, because the replica is halted. */
+  rejectUnsent(requests: readonly number[]): void {
+    for (const request of requests) {
+      // The caller may have cancelled the command meanwhile.
+      const submission = this.#admittedByRequest.get(request)
+      if (submission === undefined) continue
+
+      this.#admittedByRequest.delete(request)
+      submission.disarm()
+      submission.reject(statesDiffer('unapplied'))
+      this.#releaseCapacity(submission)
+    }
+  }
+
+  /** Rejects sent commands whose results could be wrong, because the replica has halted. */
+  rejectAbandoned(numbers: readonly number[]): void {
+    for (const number of numbers) {
+      const submission = this.#removeSent(number)
+      submission?.reject(statesDiffer('unknown'))
+    }
+  }
+
   /**
    * Passes the admitted commands to the new engine after the replica has started over. Commands that were
    * already sent fail, because the new engine knows nothing about them.
    */
   resubmit(): void {
-    for (const { request, command } of this.#admittedByRequest.values()) {
-      this.#options.input({ type: 'submit', request, command })
-    }
+    for (const submission of this.#admittedByRequest.values()) this.#passToEngine(submission)
 
     for (const number of [...this.#sentByNumber.keys()]) {
       const submission = this.#removeSent(number)
@@ -242,10 +269,13 @@ export class Submissions {
     this.#lastRequest += 1
     submission.request = this.#lastRequest
 
-    const { request, command } = submission
-    this.#openBytes += command.length
-    this.#admittedByRequest.set(request, submission)
-    this.#options.input({ type: 'submit', request, command })
+    this.#openBytes += submission.command.length
+    this.#admittedByRequest.set(submission.request, submission)
+    this.#passToEngine(submission)
+  }
+
+  #passToEngine({ name, request, command }: Submission): void {
+    this.#options.input({ type: 'submit', request, command, isExempt: exemptCommands.has(name) })
   }
 
   #settle(submission: Submission, outcome: CommandOutcome): void {

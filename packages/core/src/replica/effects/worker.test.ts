@@ -27,6 +27,7 @@ const createWorker = (effects: Effects, options: object = {}): EffectWorker =>
     effects: () => effects,
     self: () => self.incarnation,
     isPrimary: () => false,
+    isHalted: () => false,
     clusterTimeMs: () => 0,
     submit: () => new Promise(() => {}),
     ...options,

@@ -33,8 +33,11 @@ interface EffectWorkerOptions extends WorkerLeaseOptions {
   submit(command: '$settle', settlement: Settlement): Promise<unknown>
   warn(warning: SignalIgnored): void
 
-  /** Returns true while the group can commit what this process submits. */
+  /** Returns true while this replica is part of a quorum. */
   isPrimary(): boolean
+
+  /** Returns true during a halt, in which the replica rejects offers and outcomes (R13.9). */
+  isHalted(): boolean
 
   /** Called when an attempt fails, with the error message and the value that was thrown. */
   onFailure(effect: Effect, message: string, cause: unknown): void
@@ -136,6 +139,12 @@ export class EffectWorker {
     if (this.isActive) this.#reconcile()
   }
 
+  /** Call this when a halt starts or ends. */
+  handleHaltChange(): void {
+    if (this.#options.isHalted()) this.handleCutOff()
+    if (this.isActive) this.#reconcile()
+  }
+
   /** Call this when the group can no longer commit what this process submits. */
   handleCutOff(): void {
     for (const listener of this.#cutOffListeners) listener()
@@ -159,7 +168,7 @@ export class EffectWorker {
       const result = await Promise.race([reported, poll.elapsed]).finally(poll.cancel)
       if (result === 'reported') return
 
-      withoutQuorumMs = this.#options.isPrimary() ? 0 : withoutQuorumMs + quorumPollIntervalMs
+      withoutQuorumMs = this.#canCommit ? 0 : withoutQuorumMs + quorumPollIntervalMs
     }
   }
 
@@ -177,6 +186,11 @@ export class EffectWorker {
     this.handleCutOff()
   }
 
+  /** True while the group can commit what this process submits. */
+  get #canCommit(): boolean {
+    return this.#options.isPrimary() && !this.#options.isHalted()
+  }
+
   #reconcile(): void {
     if (this.#isClosed) return
 
@@ -189,7 +203,7 @@ export class EffectWorker {
 
     if (this.#lease.untilAbortMs() <= 0) {
       this.#abortAll(leaseExpired())
-    } else {
+    } else if (!this.#options.isHalted()) {
       for (const effect of assignedEffects) {
         if (!this.#assignments.has(effect.token)) this.#startAssignment(effect)
       }
@@ -390,7 +404,7 @@ export class EffectWorker {
 
     const timeout = startDelay(this.#options.clock, removalTimeoutMs)
 
-    if (this.#options.isPrimary()) {
+    if (this.#canCommit) {
       // More of these effects can be assigned to us until the group has applied the new offer.
       const handedBack = this.#offerSettled.then(() => allReported(this.#findAssignments(names)))
       await Promise.race([timeout.elapsed, this.#waitUnlessCutOff(handedBack)])

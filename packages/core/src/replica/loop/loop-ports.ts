@@ -64,6 +64,15 @@ export interface LoopListener {
   /** The group closed the session of these commands, so it is unknown whether they were applied. */
   expired(numbers: readonly number[]): void
 
+  /** The replica is halted (R13.9), so these requests will never be sent. */
+  rejectedCommands?(requests: readonly number[]): void
+
+  /** The replica has halted. These commands may still be applied, but their outcomes must be ignored. */
+  abandonedCommands?(numbers: readonly number[]): void
+
+  /** The replica is halted, so these reads must fail. */
+  rejectedReads?(reads: readonly number[]): void
+
   /** These reads can now be served from the current state. */
   readable(reads: readonly number[]): void
 

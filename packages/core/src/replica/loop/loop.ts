@@ -21,6 +21,7 @@ import type { StorageWrite } from '../../ports/storage.ts'
 import type { Delivery, DirectDelivery, DirectEvent, TransportEvent, View } from '../../ports/transport.ts'
 import { owesDigest } from '../../protocol/digests.ts'
 import { Engine } from '../../protocol/engine.ts'
+import { isHalted } from '../../protocol/halt.ts'
 import type { Input } from '../../protocol/input.ts'
 import type { ApplyOutput, Output, PersistOutput, RestoreChunkOutput } from '../../protocol/output.ts'
 import type { EngineOptions } from '../../protocol/state.ts'
@@ -143,6 +144,9 @@ export class Loop {
 
     numbered: ({ first, requests }) => this.#listener.numbered(first, requests),
     expired: ({ numbers }) => this.#listener.expired(numbers),
+    'rejected-commands': ({ requests }) => this.#listener.rejectedCommands?.(requests),
+    'abandoned-commands': ({ numbers }) => this.#listener.abandonedCommands?.(numbers),
+    'rejected-reads': ({ reads }) => this.#listener.rejectedReads?.(reads),
     readable: ({ reads }) => this.#listener.readable(reads),
     notice: ({ notice }) => this.#listener.notice(notice),
     stop: ({ reason, text }) => this.#fail(reason, new Error(text)),
@@ -184,6 +188,11 @@ export class Loop {
   get clusterTimeMs(): number {
     const { state } = this.engine
     return estimateTime(state) + this.#ports.clock.monotonicMs() - state.nowMs
+  }
+
+  /** True while this replica knows that the states differ, and that none has a majority (R13.9). */
+  get isHalted(): boolean {
+    return isHalted(this.engine.state)
   }
 
   get isPaused(): boolean {

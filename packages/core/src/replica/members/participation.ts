@@ -189,6 +189,9 @@ export class Participation {
         publish('diverged', notice)
         publish('warning', notice)
         break
+      case 'halt-ended':
+        // The runtime publishes `halt`, because starting over also ends a halt.
+        break
       case 'archived':
         this.reset()
         publish('warning', notice)

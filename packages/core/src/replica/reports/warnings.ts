@@ -12,7 +12,10 @@ import type { UnreadableMember } from '../members/unreadable.ts'
 
 /** Something that needs an operator's attention. The replica keeps running. */
 export type Warning =
-  | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
+  | Exclude<
+      Notice,
+      { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' | 'halt-ended' }
+    >
   /** With the `votequorum` policy, this replica closed though other voters may still wait for it (R5.44). */
   | { readonly notice: 'hand-over-failed' }
   /** This build cannot decode a member's messages (R4.1). Reported once while that process is in the view. */

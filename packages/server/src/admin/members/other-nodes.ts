@@ -119,9 +119,12 @@ async function probeUrl(nodeid: number, url: string, ca: string | undefined): Pr
   }
   if (response.status === 200) return { nodeid, verdict: 'majority', evidence: url }
 
-  // An error alone proves nothing, because the majority may just be slow, or a proxy may have routed the
-  // request to another node. The peer has to state that it is blocked.
-  const { details, message } = errorOf(response)
+  // A node reports that it is halted only after its majority has responded.
+  const { code, details, message } = errorOf(response)
+  if (code === 'states-differ') return { nodeid, verdict: 'majority', evidence: url }
+
+  // Any other error alone proves nothing, because the majority may just be slow, or a proxy may have routed
+  // the request to another node. The peer has to state that it is blocked.
   const verdict = details['blockedNode'] === nodeid ? 'no-majority' : 'unverified'
   return { nodeid, verdict, evidence: `${url}: ${message}` }
 }

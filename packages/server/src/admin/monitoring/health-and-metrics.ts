@@ -68,11 +68,24 @@ function shareScrapes(collectMetrics: () => Registry): () => Promise<string> {
 async function checkHealth(node: ServiceNode): Promise<{ healthy: true }> {
   try {
     await node.probe()
-    return { healthy: true }
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error
     throw unhealthyError(node)
   }
+
+  // This follows the probe, because members/other-nodes.ts takes the error as proof of a majority.
+  checkNotHalted(node)
+  return { healthy: true }
+}
+
+/** @throws {RequestError} `states-differ` */
+function checkNotHalted({ replica }: ServiceNode): void {
+  if (!replica.internals.isHalted) return
+
+  const message =
+    'The nodes have different states, and no majority tells which is right, so this node rejects commands. ' +
+    'Do not restart it yet. See "The states differ" in docs/operations/incidents.md'
+  throw new RequestError(503, 'states-differ', message)
 }
 
 function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
@@ -87,13 +100,14 @@ function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
   return new RequestError(503, outage.code, formatExplanation(outage), { details })
 }
 
-/** @throws {RequestError} `not-ready` or `draining` if clients should use another node */
+/** @throws {RequestError} `not-ready`, `states-differ` or `draining` if clients should use another node */
 function checkReadiness(node: ServiceNode): { ready: true } {
   const { status } = node.replica
 
   if (!node.hasMajority) {
     throw new RequestError(503, 'not-ready', describeOutage(status))
   }
+  checkNotHalted(node)
   if (status.catchingUp !== null) {
     throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
   }

@@ -55,7 +55,7 @@ async function restart(group: Group, nodeid: number, machine: Machine = v1): Pro
 const defineV2 = (migrate: () => object, reducers = {}): Machine =>
   defineMachine({ name: 'buggy', version: 2, previous: v1, initial: () => ({}), migrate, reducers })
 
-test('diverged states are a critical problem until they agree, but health probes still pass', async () => {
+test('diverged states are a critical problem until they agree', async () => {
   await using group = await open({ optionsOf: () => ({ storage: undefined }) })
   const { replica, app } = group.node(3)
 
@@ -67,7 +67,7 @@ test('diverged states are a critical problem until they agree, but health probes
   const { body } = await app.inject('/metrics')
   match(body, /^quorate_problems\{code="states-differ",critical="true",node="\d"\} 1$/m)
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
-  equal([(await app.inject('/healthz')).statusCode, (await app.inject('/readyz')).statusCode], [200, 200])
+  equal([(await app.inject('/healthz')).statusCode, (await app.inject('/readyz')).statusCode], [503, 503])
 
   // The empty node replays the log, and so the voters agree again once node 2 has done the same.
   isFixed = true

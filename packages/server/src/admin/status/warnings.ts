@@ -124,9 +124,9 @@ function describeStateMismatch({ after, index, nodeids }: WarningFor<'states-dif
 
   return {
     code: 'states-differ',
-    message: `The states of ${sides} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right`,
+    message: `The states of ${sides} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right. Commands and linearizable reads are rejected`,
     hint:
-      'Do not restart or empty any node yet. Stop the clients, and back up the node with the right state while it still runs: ' +
+      'Do not restart or empty any node yet. Back up the node with the right state while it still runs: ' +
       `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
       'deterministic, and restore that backup. See "The states differ" in docs/operations/incidents.md',
     isCritical: true,

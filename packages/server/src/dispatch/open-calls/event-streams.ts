@@ -29,9 +29,10 @@ export interface EventFeed {
   close(): void
 }
 
-/** Tells whether this node has a majority. */
+/** Tells whether this node has a majority, and whether its replica is halted (R13.9). */
 interface Majority {
   readonly isPresent: boolean
+  readonly isHalted: boolean
   onChange(listener: () => void): () => void
 }
 
@@ -46,8 +47,8 @@ export interface StreamOptions {
  * Turns a feed into a stream, which the adapter destroys when the client disconnects. When the node shuts
  * down, the stream closes after the client has received the buffered events.
  *
- * Set `needsMajority` if the events must be up to date. While this node has no majority, the client then
- * receives nothing but a single `no-quorum` event (C1.8).
+ * Set `needsMajority` if the events must be up to date. While this node has no majority or is halted, the
+ * client then receives nothing but a single `no-quorum` event (C1.8).
  *
  * @param openFeed creates the feed for this client
  * @throws {RequestError} `too-many-streams`
@@ -122,6 +123,11 @@ const heartbeatMs = 5_000
 /** An SSE comment, which clients ignore. */
 const heartbeat = ':\n\n'
 
+/** Whether the node's state can be passed off as the group's. */
+function isCurrent(majority: Majority | null): boolean {
+  return majority?.isPresent === true && !majority.isHalted
+}
+
 class EventStream extends Readable {
   readonly #feed: EventFeed
   readonly #schedule: (task: () => void) => void
@@ -185,7 +191,7 @@ class EventStream extends Readable {
   readonly #sendHeartbeat = (): void => {
     if (!this.#canWrite) return
 
-    const feedEvents = this.#majority?.isPresent ? this.#feed.heartbeat?.() : ''
+    const feedEvents = isCurrent(this.#majority) ? this.#feed.heartbeat?.() : ''
     this.#write(feedEvents || heartbeat)
   }
 
@@ -233,7 +239,7 @@ class EventStream extends Readable {
 
   #pullEvents(): string | null {
     const hadMajority = this.#hasMajority
-    this.#hasMajority = this.#majority === null || this.#majority.isPresent
+    this.#hasMajority = this.#majority === null || isCurrent(this.#majority)
 
     if (this.#hasMajority) return this.#feed.next()
     return hadMajority ? eventText('no-quorum', {}) : ''

@@ -14,7 +14,7 @@ export interface OpenCall {
   /** Called when the node shuts down. */
   end(): void
 
-  /** Called when the node has lost its majority. Without it, the call stays open. */
+  /** Called when the node has lost its majority, or has halted. Without it, the call stays open. */
   fail?(error: QuorateError): void
 }
 
@@ -69,7 +69,7 @@ export class OpenCalls {
     }
   }
 
-  /** Tells all calls that the node has lost its majority. */
+  /** Tells all calls that the node has lost its majority, or has halted. */
   fail(error: QuorateError): void {
     for (const call of this.#calls) call.fail?.(error)
   }

@@ -132,6 +132,9 @@ export class ReadCall implements QueryCall {
       }
 
       const evaluate = (): void => {
+        const { internals } = node.replica
+        if (internals.isHalted && !this.isStale) throw internals.createHaltError()
+
         const value = timed(this.#readLocalState())
         if (isDone(value) || hold.aborted) {
           resolve(value)

@@ -67,6 +67,13 @@ export const replicaEventKinds = [
   'time: all disks are slow',
   'time: disks hang',
 
+  // States that differ
+  'states made to differ',
+  'halt: command rejected',
+  'halt: command in flight abandoned',
+  'halt: read rejected',
+  'halt ended',
+
   // Commands
   'command passed over',
   'command withdrawn',

@@ -5,8 +5,11 @@
 
 import type { CommandOutcome } from '@quorate/core/internal/simulation'
 
-/** `unknown` means that the command's session has expired, so it may or may not have been applied. */
-export type SubmitResult = CommandOutcome | { readonly type: 'unknown' }
+/**
+ * `unknown` means that the command may or may not be applied, because its session has expired or its replica
+ * has halted. `unsent` means that a halted replica rejected it.
+ */
+export type SubmitResult = CommandOutcome | { readonly type: 'unknown' | 'unsent' }
 
 export interface SubmittedCommand {
   readonly id: number
@@ -20,9 +23,14 @@ interface OpenCommand extends SubmittedCommand {
   readonly respond: (outcome: SubmitResult) => void
 }
 
+interface OpenRead {
+  readonly respond: () => void
+  readonly reject: (() => void) | undefined
+}
+
 export class OpenRequests {
   readonly #commandsById = new Map<number, OpenCommand>()
-  readonly #readsById = new Map<number, () => void>()
+  readonly #readsById = new Map<number, OpenRead>()
   #lastId = 0
 
   get size(): number {
@@ -36,9 +44,9 @@ export class OpenRequests {
   }
 
   /** Returns the id of the read. */
-  addRead(respond: () => void): number {
+  addRead(read: OpenRead): number {
     const id = this.#allocateId()
-    this.#readsById.set(id, respond)
+    this.#readsById.set(id, read)
     return id
   }
 
@@ -66,10 +74,16 @@ export class OpenRequests {
     }
   }
 
-  completeRead(id: number): void {
-    const respond = this.#readsById.get(id)
+  rejectCommand(id: number): void {
+    const command = this.#commandsById.get(id)
+    this.#commandsById.delete(id)
+    command?.respond({ type: 'unsent' })
+  }
+
+  completeRead(id: number, how: keyof OpenRead): void {
+    const read = this.#readsById.get(id)
     this.#readsById.delete(id)
-    respond?.()
+    read?.[how]?.()
   }
 
   #allocateId(): number {

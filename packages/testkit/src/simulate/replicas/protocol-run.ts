@@ -5,12 +5,14 @@ import type { Incarnation, Index, Machine, ReplicatedState } from '@quorate/core
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import { mixSeeds, Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'
+import { HaltPhase } from './halt-phase.ts'
 import type { CommandId } from './invariants/responses.ts'
 import type { SubmitResult } from './open-requests.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import { RemoteClients } from './remote-clients.ts'
 import type { Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
+import { setApplyingNode } from './skew.ts'
 import { type MachineEvent, testMachine, type WriteResult } from './test-machine.ts'
 import { TimePhase } from './time-phase.ts'
 import { HoldCheckingState, HoldingOperator } from './upgrade-hold.ts'
@@ -26,11 +28,12 @@ const timerOneIn = 6
 
 // How many runs include each optional part of the workload.
 const timePhaseOneIn = 2
+const haltPhaseOneIn = 4
 const upgradeHoldOneIn = 2
 const remoteClientsOneIn = 3
 
 /** Mixed into the seed, so that each optional part gets its own sequence of random numbers. */
-const salts = { timePhase: 0x71e3, upgradeHold: 0x401d, remoteClients: 0x1012 }
+const salts = { timePhase: 0x71e3, haltPhase: 0x4a17, upgradeHold: 0x401d, remoteClients: 0x1012 }
 
 /** Plays one run of the protocol. The same options produce the same run, on every version of Node. */
 export function playProtocol(options: ProtocolRunOptions): Played {
@@ -71,6 +74,7 @@ export class TestWorkload implements Workload {
   readonly #writeCounts = new Map<Incarnation, number>()
 
   readonly #timePhase: TimePhase | null = null
+  readonly #haltPhase: HaltPhase | null = null
   readonly #holdingOperator: HoldingOperator | null = null
   readonly #remoteClients: RemoteClients | null = null
 
@@ -79,6 +83,11 @@ export class TestWorkload implements Workload {
 
     if (seed % timePhaseOneIn === 0) {
       this.#timePhase = new TimePhase(group, new Random(mixSeeds(seed, salts.timePhase)))
+    }
+
+    // The remainder differs from that of the time phase, which can leave a node with a faulty clock.
+    if (seed % haltPhaseOneIn === 1) {
+      this.#haltPhase = new HaltPhase(group, new Random(mixSeeds(seed, salts.haltPhase)))
     }
 
     const holdRandom = new Random(mixSeeds(seed, salts.upgradeHold))
@@ -91,8 +100,16 @@ export class TestWorkload implements Workload {
     }
   }
 
-  createState(machine: Machine): ReplicatedState {
-    return new HoldCheckingState(machine, { guard: this.guard })
+  createState(machine: Machine, nodeid: number): ReplicatedState {
+    const state = new HoldCheckingState(machine, { guard: this.guard })
+
+    // Simulated replicas never pause, so no other node applies an entry before these steps are done.
+    const applyInSteps = state.applyInSteps.bind(state)
+    state.applyInSteps = (...args) => {
+      setApplyingNode(nodeid)
+      return applyInSteps(...args)
+    }
+    return state
   }
 
   act(replica: Replica, random: Random): void {
@@ -130,7 +147,10 @@ export class TestWorkload implements Workload {
     const isTimePhaseOver = this.#timePhase?.advance() ?? true
     if (!isTimePhaseOver) return false
 
-    return this.#remoteClients?.finish() ?? true
+    const areClientsDone = this.#remoteClients?.finish() ?? true
+    if (!areClientsDone) return false
+
+    return this.#haltPhase?.advance() ?? true
   }
 
   onEvents(replica: Replica, index: Index, events: readonly unknown[]): void {
@@ -146,6 +166,7 @@ export class TestWorkload implements Workload {
           break
         case 'expiry':
           this.#timePhase?.onLeaseExpired(event.key)
+          this.#haltPhase?.onLeaseExpired()
           break
         case 'repeated':
           throw new Violation('I5', `remote command ${event.key} was applied twice, or after a later one`)

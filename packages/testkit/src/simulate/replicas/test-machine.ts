@@ -7,6 +7,7 @@ import { defineMachine, type Machine } from '@quorate/core/internal/simulation'
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CommandId } from './invariants/responses.ts'
 import { applyRemote, type RemoteCommand, type RemoteState } from './remote-clients.ts'
+import { type Skewable, skew } from './skew.ts'
 
 export interface WriteResult {
   /** The log index at which the command was applied. */
@@ -21,7 +22,7 @@ export type MachineEvent =
   /** A remote client's command was applied twice or out of order. */
   | { readonly what: 'repeated'; readonly key: string }
 
-interface TestState {
+interface TestState extends Skewable {
   /** Number of writes applied. */
   count: number
 
@@ -73,6 +74,10 @@ function defineVersion(version: number): Machine<TestState> {
     timers: {
       expire: (_state, key: string, context) => context.emit({ what: 'expiry', key }),
 
+      agree(state) {
+        delete state.skew
+      },
+
       fired(state, id: CommandId, context) {
         state.timers += 1
         context.emit({ what: 'timer', name: id })
@@ -86,6 +91,12 @@ function defineVersion(version: number): Machine<TestState> {
       lease(_state, { key, ttlMs }: { key: string; ttlMs: number }, context) {
         context.schedule(key, { ttlMs }, 'expire', key)
         return context.timeOfDay
+      },
+
+      /** Gives every replica another state, until an entry fires the timer. */
+      differ(state, afterMs: number, context) {
+        skew(state)
+        context.schedule('agree', { afterMs }, 'agree')
       },
 
       /** A write that also sets a timer. */

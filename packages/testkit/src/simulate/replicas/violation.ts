@@ -7,6 +7,7 @@
  * - `I1` to `I13`: an invariant of docs/protocol/invariants.md.
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
+ * - `R13.9`: a replica that knows that the states differ has gone on serving clients or firing timers.
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
  * - `storage`: a write is inconsistent with the disk's contents, or a replica cannot load what it has stored.
  * - `machine`: a reducer has failed.
@@ -17,6 +18,7 @@ export type InvariantName =
   | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 13}`
   | 'R5.12'
   | 'R7.5'
+  | 'R13.9'
   | 'stopped'
   | 'storage'
   | 'machine'
