@@ -127,12 +127,15 @@ test('the disk use of a replica stays within its limit after it has sent a snaps
 })
 
 test('the disk use includes one archive after a replica has diverged', async () => {
+  // The replicas may compare their states before the load is over, and the learner must diverge only once.
+  const diverged = learner.once('diverged').then(() => {
+    outside.wrong = ''
+  })
   outside.wrong = 'not what the others have'
   await load(inFlight * textChars)
   outside.wrong = ''
 
-  const diverged = learner.once('diverged')
-  // Replicas compare their states in each new epoch.
+  // At the latest, they compare them in the next epoch.
   network.reform([1, 2])
   await diverged
   await waitUntil(() => learner.status.primary)

@@ -1,5 +1,5 @@
-// Faults in the event loop that the simulator cannot show: its machines take no time, and never differ in an
-// idle group.
+// Faults in the event loop that the simulator cannot show: its machines take no time, and it does not
+// measure how soon a difference is noticed.
 
 import type { FaultyRule } from './faulty-rule.ts'
 
@@ -17,5 +17,12 @@ export const faultsInLoop = {
     file: 'replica/loop/loop.ts',
     text: 'this.#compareIfIdle()',
     becomes: 'void this.#compareIfIdle',
+  },
+  'digests-once-a-minute': {
+    rule: 'R13.1',
+    fault: 'A busy group compares its states only once a minute.',
+    file: 'replica/loop/apply.ts',
+    text: "? 'frequent' : null",
+    becomes: '? null : null',
   },
 } satisfies Record<string, FaultyRule>

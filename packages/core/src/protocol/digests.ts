@@ -4,6 +4,10 @@
 // After certain entries, every replica therefore multicasts a digest (a hash) of its state. A replica stops
 // if a majority of the voters agrees on a different digest than its own. If there is no majority, nobody can
 // tell which state is right, so the replicas halt (halt.ts). See docs/protocol/invariants.md.
+//
+// There are two *series* of digests, which are compared and retained separately. Every replica takes the
+// *regular* ones, which are far enough apart to reach a replica that lags by minutes. The *frequent* ones come
+// every second, and a replica may skip them.
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
@@ -14,9 +18,10 @@ import { abandonSentCommands } from './commands.ts'
 import { votersIn } from './counting.ts'
 import { markUnsaved } from './disk.ts'
 import { isHalted } from './halt.ts'
-import type { InputOf } from './input.ts'
+import type { DigestSeries, InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
 import type { ReadOnly, State } from './state.ts'
+import { estimateTime } from './time.ts'
 
 /** States are compared whenever the index is a multiple of this. */
 const digestIntervalEntries = 16_384
@@ -24,15 +29,33 @@ const digestIntervalEntries = 16_384
 /** They are also compared every minute, since a quiet group may take a week to reach the next multiple. */
 const digestIntervalMs = 60_000
 
-/** Number of indexes whose digests are retained, so that lagging replicas can be compared too (R13.3). */
+/** Number of indexes that each series retains, so that lagging replicas can be compared too (R13.3). */
 const retainedIndexesMax = 16
 
-interface Digests {
+/** An older entry gets no frequent digest, because the other replicas are about to forget theirs (R13.1). */
+const frequentAgeMsMax = 10_000
+
+/**
+ * The format that each series names in its DIGESTs. Release 0.1.0 knows no frequent digests, and ignores
+ * them because of their format (R13.7). Otherwise they would displace the regular ones that it retains.
+ */
+const formats: Readonly<Record<DigestSeries, number>> = {
+  regular: digestFormat,
+  frequent: 1000 + digestFormat,
+}
+
+const allSeries = Object.keys(formats) as DigestSeries[]
+
+interface Series {
   /** Recent digests by index and reporting process, including this one. */
   readonly reports: Map<Index, Map<Incarnation, ReportedDigest>>
 
   /** Indexes for which this replica has repeated its digest (R13.1). */
   readonly repeated: Set<Index>
+}
+
+interface Digests {
+  readonly series: Readonly<Record<DigestSeries, Series>>
 
   /** The digest that is on disk, or that the next write will store (R13.6). */
   saved: StoredDigest | null
@@ -56,32 +79,47 @@ interface VoterReport extends ReportedDigest {
 }
 
 export function createDigestsState(source: StoreId, saved: StoredDigest | null): DigestsState {
-  return { reports: new Map(), repeated: new Set(), saved, source, agreedIndex: 0, differsAt: null }
+  const createSeries = (): Series => ({ reports: new Map(), repeated: new Set() })
+  const series = { regular: createSeries(), frequent: createSeries() }
+  return { series, saved, source, agreedIndex: 0, differsAt: null }
 }
 
 function writable(state: State): Digests {
   return state.digests as Digests
 }
 
-/** Whether states are compared after this entry, which moved cluster time from `fromMs` to `toMs` (R13.1). */
+/** Whether a regular digest follows this entry, which moved cluster time from `fromMs` to `toMs` (R13.1). */
 export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toMs: number): boolean {
-  const startsInterval = Math.floor(toMs / digestIntervalMs) > Math.floor(fromMs / digestIntervalMs)
-  return body.type === 'view' || index % digestIntervalEntries === 0 || startsInterval
+  const isFirstOfMinute = startsInterval(digestIntervalMs, fromMs, toMs)
+  return body.type === 'view' || index % digestIntervalEntries === 0 || isFirstOfMinute
 }
 
-/** Whether `index` belongs to the current epoch, and this replica has not sent a digest for it (R13.1). */
+/**
+ * Whether a frequent digest follows an entry that moved cluster time from `fromMs` to `toMs`. A replica that
+ * is replaying its log or catching up takes none (R13.1).
+ */
+export function isFrequentDigestDue(state: State, intervalMs: number, fromMs: number, toMs: number): boolean {
+  if (!startsInterval(intervalMs, fromMs, toMs)) return false
+  return state.active && estimateTime(state) - toMs < frequentAgeMsMax
+}
+
+function startsInterval(intervalMs: number, fromMs: number, toMs: number): boolean {
+  return Math.floor(toMs / intervalMs) > Math.floor(fromMs / intervalMs)
+}
+
+/** Whether `index` belongs to the current epoch, and this replica has sent no regular digest for it (R13.1). */
 export function owesDigest({ active, installed, digests, self }: State, index: Index): boolean {
   const isInEpoch = active && installed !== null && index > installed.install.base
-  return isInEpoch && !digests.reports.get(index)?.has(self.incarnation)
+  return isInEpoch && !digests.series.regular.reports.get(index)?.has(self.incarnation)
 }
 
 /** Handles a digest that the local state machine has computed. */
-export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>): void {
+export function onOwnDigest(state: State, { series, index, digest }: InputOf<'digest'>): void {
   if (state.group === null) return
 
-  recordDigest(state, index, state.self.incarnation, { digest, source: state.digests.source })
-  sendDigest(state, index, digest)
-  checkDigests(state, index)
+  recordDigest(state, series, index, state.self.incarnation, { digest, source: state.digests.source })
+  sendDigest(state, series, index, digest)
+  checkDigests(state, series, index)
 }
 
 /** Handles a digest from another member. */
@@ -90,15 +128,16 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
   if (state.group === null || sameProcess(from, state.self)) return
 
   // Digests are comparable only within one format (R13.7) and one group (R13.2).
-  if (format !== digestFormat || !sameGroup(group, state.group)) return
+  const series = allSeries.find((name) => formats[name] === format)
+  if (series === undefined || !sameGroup(group, state.group)) return
 
-  repeatIfDifferent(state, index, digest)
+  repeatIfDifferent(state, series, index, digest)
 
   const isFromVoter = listCountedVoters(state).some((voter) => sameProcess(voter, from))
   if (!isFromVoter) return
 
-  recordDigest(state, index, from.incarnation, { digest, source })
-  checkDigests(state, index)
+  recordDigest(state, series, index, from.incarnation, { digest, source })
+  checkDigests(state, series, index)
 }
 
 /** Keeps the digest for the next write (R13.6). */
@@ -113,8 +152,11 @@ export function saveDigest(state: State, digest: StoredDigest | null): void {
 export function recordRestoredState(state: State, source: StoreId): void {
   const digests = writable(state)
   digests.source = source
-  digests.repeated.clear()
-  for (const bySender of digests.reports.values()) bySender.delete(state.self.incarnation)
+
+  for (const { reports, repeated } of Object.values(digests.series)) {
+    repeated.clear()
+    for (const bySender of reports.values()) bySender.delete(state.self.incarnation)
+  }
 }
 
 /** Forgets all digests, because this replica gives up its group (R5.27). */
@@ -122,32 +164,39 @@ export function resetDigests(state: State): void {
   recordRestoredState(state, state.storeId)
 
   const digests = writable(state)
-  digests.reports.clear()
+  for (const { reports } of Object.values(digests.series)) reports.clear()
   digests.agreedIndex = 0
   digests.saved = null
 
   if (isHalted(state)) endHalt(state)
 }
 
-function sendDigest(state: State, index: Index, digest: number): void {
+function sendDigest(state: State, series: DigestSeries, index: Index, digest: number): void {
   const { group, view, digests } = state
   if (group === null || view === null) return
 
-  send(state, { type: 'digest', group, index, format: digestFormat, digest, source: digests.source })
+  send(state, { type: 'digest', group, index, format: formats[series], digest, source: digests.source })
 }
 
 /** Repeats this replica's digest once if a different one arrives, in case its sender missed ours (R13.1). */
-function repeatIfDifferent(state: State, index: Index, receivedDigest: number): void {
-  const localDigest = state.digests.reports.get(index)?.get(state.self.incarnation)?.digest
+function repeatIfDifferent(state: State, series: DigestSeries, index: Index, receivedDigest: number): void {
+  const { reports, repeated } = writable(state).series[series]
+  const localDigest = reports.get(index)?.get(state.self.incarnation)?.digest
   if (localDigest === undefined || localDigest === receivedDigest) return
-  if (state.digests.repeated.has(index)) return
+  if (repeated.has(index)) return
 
-  writable(state).repeated.add(index)
-  sendDigest(state, index, localDigest)
+  repeated.add(index)
+  sendDigest(state, series, index, localDigest)
 }
 
-function recordDigest(state: State, index: Index, sender: Incarnation, report: ReportedDigest): void {
-  const { reports, repeated } = writable(state)
+function recordDigest(
+  state: State,
+  series: DigestSeries,
+  index: Index,
+  sender: Incarnation,
+  report: ReportedDigest,
+): void {
+  const { reports, repeated } = writable(state).series[series]
 
   const bySender = reports.get(index) ?? new Map<Incarnation, ReportedDigest>()
   bySender.set(sender, report)
@@ -161,8 +210,8 @@ function recordDigest(state: State, index: Index, sender: Incarnation, report: R
 }
 
 /** Compares the local digest at `index` with the voters', and acts once the result is conclusive (R13.2). */
-function checkDigests(state: State, index: Index): void {
-  const bySender = state.digests.reports.get(index)
+function checkDigests(state: State, series: DigestSeries, index: Index): void {
+  const bySender = state.digests.series[series].reports.get(index)
   const local = bySender?.get(state.self.incarnation)
   if (bySender === undefined || local === undefined) return
 

@@ -267,14 +267,14 @@ test('digests that were received before a snapshot do not confirm the restored s
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 })
   const { state } = ensemble.actor(3)
 
-  ensemble.input(3, { type: 'digest', index: 1, digest: 7 })
+  ensemble.input(3, { type: 'digest', series: 'regular', index: 1, digest: 7 })
   ensemble.view([1, 2, 3])
   ensemble.deliver()
   const { source } = ensemble.actor(1).state.digests
   // `source` names the donor's store until the restored state is confirmed (R13.5).
   assert.is(state.digests.source, source)
 
-  for (const id of [1, 2]) ensemble.input(id, { type: 'digest', index: 1, digest: 7 })
+  for (const id of [1, 2]) ensemble.input(id, { type: 'digest', series: 'regular', index: 1, digest: 7 })
   ensemble.deliver()
   assert.is(state.digests.source, source)
 })

@@ -11,9 +11,17 @@ import type { CommandOutcome } from '../../machine/run/responses.ts'
 import type { Applied, ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { EntryBody, Index } from '../../model/entry.ts'
 import type { Incarnation } from '../../model/identity.ts'
-import { isDigestIndex } from '../../protocol/digests.ts'
-import type { AppliedInput, InputOf } from '../../protocol/input.ts'
+import { isDigestIndex, isFrequentDigestDue } from '../../protocol/digests.ts'
+import type { AppliedInput, DigestSeries, InputOf } from '../../protocol/input.ts'
+import type { State } from '../../protocol/state.ts'
+import type { DigestBudget } from './digest-budget.ts'
 import type { IncomingSnapshot } from './snapshots.ts'
+
+/** The parts of a running replica that decide on frequent digests. */
+interface Running {
+  readonly state: State
+  readonly budget: DigestBudget
+}
 
 export class Applier {
   /** Outcomes of this replica's own commands. */
@@ -27,6 +35,7 @@ export class Applier {
 
   readonly #replicated: ReplicatedState
   readonly #self: Incarnation
+  readonly #running: Running | null
   #completedNumbers: number[] = []
 
   /**
@@ -35,8 +44,12 @@ export class Applier {
    */
   #firstPassedOver = 0
 
-  /** @param self the incarnation whose outcomes are collected */
-  constructor(replicated: ReplicatedState, self: Incarnation) {
+  /**
+   * @param self the incarnation whose outcomes are collected
+   * @param running `null` during a replay
+   */
+  constructor(replicated: ReplicatedState, self: Incarnation, running: Running | null) {
+    this.#running = running
     this.#replicated = replicated
     this.#self = self
   }
@@ -52,8 +65,9 @@ export class Applier {
       this.#recordOutcome(outcome, pacer.commandsMs[position])
     }
 
-    if (isDigestIndex(index, body, previousTimeMs, this.#replicated.timeMs)) {
-      this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
+    const series = this.#findDueDigest(index, body, previousTimeMs)
+    if (series !== null) {
+      this.digests.push({ type: 'digest', series, index, digest: this.#takeDigest(series) })
 
       // Charge the digest to the current time slice.
       pacer.lap()
@@ -99,6 +113,21 @@ export class Applier {
     this.digests = []
     this.#completedNumbers = []
     this.#firstPassedOver = 0
+  }
+
+  /** Returns the series whose digest follows the entry that was just applied, if any (R13.1). */
+  #findDueDigest(index: Index, body: EntryBody, previousTimeMs: number): DigestSeries | null {
+    const { timeMs } = this.#replicated
+    if (isDigestIndex(index, body, previousTimeMs, timeMs)) return 'regular'
+    if (this.#running === null) return null
+
+    const { state, budget } = this.#running
+    return isFrequentDigestDue(state, budget.frequentIntervalMs, previousTimeMs, timeMs) ? 'frequent' : null
+  }
+
+  #takeDigest(series: DigestSeries): number {
+    const takeDigest = (): number => this.#replicated.digest()
+    return this.#running === null ? takeDigest() : this.#running.budget.measure(series, takeDigest)
   }
 
   #recordOutcome(outcome: CommandOutcome, costMs?: number): void {

@@ -125,6 +125,9 @@ test('every replica rejects commands and linearizable reads, and applies nothing
 test('calls that are open when the halt starts fail, and only a sent command can still be applied', async () => {
   await using group = await Group.open()
   const { first } = group
+
+  // The first write of a second would be compared immediately.
+  await first.submit.ringAfter(60_000)
   await first.submit.differ()
 
   group.startEpoch()

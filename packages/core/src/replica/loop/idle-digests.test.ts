@@ -40,6 +40,9 @@ async function assertDivergenceDetected(open = openReplica): Promise<void> {
   changed.on('stopped', () => {})
 
   await pass(3000)
+
+  // The first write of a second would be compared immediately.
+  await changed.submit.book(0)
   assert.is(await changed.submit.book(30), 70)
 
   const { applied } = changed.status

@@ -39,6 +39,7 @@ import { Applier } from './apply.ts'
 import { CommitLatency } from './commit-latency.ts'
 import { Compaction, emptyLogSize, measureEntry } from './compaction.ts'
 import { DeadlineTimer } from './deadline-timer.ts'
+import { DigestBudget } from './digest-budget.ts'
 import type { BlockingWork, LoopListener, LoopPorts, StopReason } from './loop-ports.ts'
 import { archiveOnFirstWrite, type LoopStorage, type Replayed } from './loop-storage.ts'
 import { Outbox } from './outbox.ts'
@@ -63,9 +64,6 @@ type Handlers<Union extends { readonly type: string }> = {
 /** How often the loop reads the wall clock (R11.4) and digests a changed state (R13.1, R13.6). */
 const housekeepingIntervalMs = 1000
 
-/** Maximum fraction of the elapsed time that may be spent on these periodic digests. */
-const digestShareMax = 0.05
-
 export class Loop {
   readonly engine: Engine
 
@@ -85,6 +83,7 @@ export class Loop {
   readonly #listener: LoopListener
   readonly #outbox: Outbox
   readonly #pacer: Pacer
+  readonly #digestBudget: DigestBudget
   readonly #engineTimer: DeadlineTimer
   #storage: LoopStorage | null
 
@@ -107,7 +106,6 @@ export class Loop {
   #incomingSnapshot: IncomingSnapshot | null = null
 
   #cancelHousekeeping: CancelTimer | undefined
-  #nextDigestMs = 0
   #savedDigestIndex: Index = 0
   #indexAtLastIdleCheck: Index = 0
 
@@ -169,6 +167,7 @@ export class Loop {
     this.#storage = ports.storage
     this.#outbox = new Outbox((bytes) => ports.send(bytes))
     this.#pacer = new Pacer(ports.clock.stopwatchMs)
+    this.#digestBudget = new DigestBudget(ports.clock)
     this.#engineTimer = new DeadlineTimer(ports.clock, () => this.input({ type: 'time' }))
 
     const loaded = ports.storage?.stored ?? null
@@ -428,7 +427,8 @@ export class Loop {
   // Applying entries
 
   #createApplier(): Applier {
-    return new Applier(this.replicated, this.engine.state.self.incarnation)
+    const { state } = this.engine
+    return new Applier(this.replicated, state.self.incarnation, { state, budget: this.#digestBudget })
   }
 
   #startApplying(output: ApplyOutput): void {
@@ -647,26 +647,13 @@ export class Loop {
       // Poll the wall clock, because we get no notification when somebody sets it.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
 
-      this.#digestWithinBudget()
+      this.#digestBudget.runHousekeeping(() => {
+        this.save()
+        this.#compareIfIdle()
+      })
       this.#scheduleHousekeeping()
     }
     this.#cancelHousekeeping = this.#ports.clock.setTimer(housekeepingIntervalMs, run, /* keepsAlive */ false)
-  }
-
-  /**
-   * Saves and compares the state's digest, unless that would exceed `digestShareMax`. A digest can be slow if
-   * a large collection outside a table has changed, or contains dates or byte arrays.
-   */
-  #digestWithinBudget(): void {
-    const { clock } = this.#ports
-    const startMs = clock.monotonicMs()
-    if (startMs < this.#nextDigestMs) return
-
-    this.save()
-    this.#compareIfIdle()
-
-    const durationMs = clock.monotonicMs() - startMs
-    this.#nextDigestMs = startMs + durationMs / digestShareMax
   }
 
   /**
@@ -679,7 +666,7 @@ export class Loop {
     this.#indexAtLastIdleCheck = index
 
     if (isIdle && owesDigest(this.engine.state, index)) {
-      this.input({ type: 'digest', index, digest: this.replicated.digest() })
+      this.input({ type: 'digest', series: 'regular', index, digest: this.replicated.digest() })
     }
   }
 

@@ -54,7 +54,7 @@ export async function replay(
   const { versions } = replicated
   checkProtocolVersion(versions, 'snapshot')
 
-  const applier = new Applier(replicated, noIncarnation)
+  const applier = new Applier(replicated, noIncarnation, null)
   const pacer = new Pacer(clock.stopwatchMs)
   const reportProgress = createProgressReporter(clock)
 

@@ -6,11 +6,15 @@ import * as assert from 'uvu/assert'
 import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { defineMachine } from '../../machine/define/define-machine.ts'
 import { Table, type TableChange } from '../../machine/tables/table.ts'
+import { TurnClock } from '../open/clock.test-support.ts'
 import { openReplica } from '../open/open-replica.ts'
 import type { ReplicaOptions } from '../open/options.ts'
 import type { Replica } from '../replica.ts'
 
 const test = suite('changes of a table')
+
+// Replicas compare digests in each new second, so a pause of this process must not start one.
+const clock = new TurnClock()
 
 const outside = { skewedNode: 0 }
 
@@ -51,6 +55,7 @@ async function withReplicas(
       voters: [1, 2, 3],
       transport: network.node(nodeid),
       limits,
+      clock,
       guard: false,
       timeouts: { noQuorumMs: 120_000 },
     })

@@ -61,8 +61,8 @@ export class HaltPhase {
     yield* this.#submitUntilConfirmed('differ', differMs)
     const dueMs = this.#nowMs + differMs
 
-    // Replicas compare their states at each VIEW entry.
-    this.#causeView()
+    // The replicas notice the difference either at a VIEW entry, or at the first entry of a second.
+    if (this.#random.oneIn(2)) this.#causeView()
     while (!this.#replicas.every((replica) => this.#isHalted(replica))) {
       if (this.#nowMs > dueMs) throw new Violation('R13.9', 'not all replicas noticed that the states differ')
       yield* this.#stepWithClients()
