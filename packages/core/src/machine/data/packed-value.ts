@@ -34,20 +34,21 @@ export class PackedValue {
 
   /** Replaces the bytes with the frozen value, and returns it. Every call returns the same object. */
   unpack(): unknown {
-    const { bytes } = this
-    if (bytes === null) return this.#content
-
-    this.#content = this.peek()
-    this.#end = unpacked
-
-    const mayContainDate = bytes.includes(tag.date)
-    if (mayContainDate) protectDates(this.#content)
+    if (this.#end !== unpacked) {
+      this.#content = this.peek()
+      this.#end = unpacked
+    }
     return this.#content
   }
 
   /** Returns the frozen value, but leaves it packed. */
   peek(): unknown {
     const { bytes } = this
-    return bytes === null ? this.#content : freeze(decode(bytes), true)
+    if (bytes === null) return this.#content
+
+    const value = freeze(decode(bytes), true)
+    const mayContainDate = bytes.includes(tag.date)
+    if (mayContainDate) protectDates(value)
+    return value
   }
 }

@@ -9,6 +9,7 @@
 // - promises, because a trap on `then` would also affect the promises of other code.
 
 import { QuorateError } from '../../errors.ts'
+import type { EntryRules } from '../run/entry-rules.ts'
 import { createGlobalTraps, type Trap } from './global-traps.ts'
 import { installModuleTraps } from './module-traps.ts'
 import { acceptSharedObjects } from './shared-objects.ts'
@@ -21,6 +22,9 @@ const explainForMachine: Explain = (call, hint) =>
 
 /** True within `runMachine`. */
 let isMachineRunning = false
+
+/** Whether the running machine's index functions are isolated (index-calls.ts). Those of readers always are. */
+let isIsolatingIndexes = true
 
 /** True within `runGuarded`. */
 let isRunning = false
@@ -39,16 +43,23 @@ let hasModuleTraps = false
  * Runs code that changes a replicated state, under the guard if the group has it on. Unlike a reader, which
  * may also run under the guard, such code must behave the same on every replica.
  */
-export function runMachine<T>(guard: boolean, run: () => T): T {
+export function runMachine<T>(guard: boolean, rules: EntryRules, run: () => T): T {
   const wasInMachine = isMachineRunning
+  const wasIsolatingIndexes = isIsolatingIndexes
   isMachineRunning = true
+  isIsolatingIndexes = !guard && rules.isolatesIndexFunctions
   if (!wasInMachine) acceptSharedObjects()
 
   try {
     return guard ? runGuarded(run) : run()
   } finally {
     isMachineRunning = wasInMachine
+    isIsolatingIndexes = wasIsolatingIndexes
   }
+}
+
+export function isolatesIndexFunctions(): boolean {
+  return isIsolatingIndexes
 }
 
 export function isInMachine(): boolean {

@@ -31,6 +31,9 @@ let activeScope: Scope | null = null
 /** The backup of each mutable that the running reducer may have modified. */
 const backups = new Map<Mutable, Mutable>()
 
+/** Each Date that was set within `undoDateWrites`, with its earlier time; `null` outside of it. */
+let writesToUndo: [Date, number][] | null = null
+
 const backUpOnAccess: PropertyDescriptor = {
   get(this: Mutable) {
     backUpMutables(this)
@@ -47,6 +50,10 @@ const backUpOnAccess: PropertyDescriptor = {
  */
 const frozenMutables = new Set<WeakRef<Mutable>>()
 const isListedAsFrozen = new WeakSet<Mutable>()
+
+// The frozen dates, and their times before the running reducer.
+const frozenDates: Date[] = []
+const frozenTimes: number[] = []
 
 type SetterName = Extract<keyof Date, `set${string}`>
 
@@ -65,14 +72,17 @@ const protectedSetters: PropertyDescriptorMap = Object.fromEntries(
 
 function createProtectedSetter(name: SetterName) {
   return function (this: Date, ...args: unknown[]): number {
-    if (!isInMachine()) {
+    if (writesToUndo !== null) {
+      writesToUndo.push([this, this.getTime()])
+    } else if (!isInMachine()) {
       throw new TypeError(
         `A Date of the state is read-only, because ${name} would change the state of this replica alone. ` +
           'Modify a copy instead: new Date(date)',
       )
+    } else if (activeScope !== null) {
+      backUp(this)
     }
 
-    if (activeScope !== null) backUp(this)
     return Reflect.apply(Date.prototype[name], this, args)
   }
 }
@@ -80,8 +90,8 @@ function createProtectedSetter(name: SetterName) {
 /** Gives the dates in `value` the protected setters. It does not look into tables. */
 export function protectDates(value: unknown): void {
   forEachMutable(value, (mutable) => {
-    if (mutable instanceof Date && !Object.hasOwn(mutable, 'setTime'))
-      addProperties(mutable, protectedSetters)
+    const needsSetters = mutable instanceof Date && !Object.hasOwn(mutable, 'setTime')
+    if (needsSetters) addProperties(mutable, protectedSetters)
   })
 }
 
@@ -110,23 +120,57 @@ function backUp(mutable: Mutable): void {
   if (!backups.has(mutable)) backups.set(mutable, clone(mutable))
 }
 
-function backUpFrozenMutables(scope: Scope): void {
+/** Backs up the frozen byte arrays. For the frozen dates, which may be many, only records their times. */
+function watchFrozenMutables(scope: Scope): void {
   for (const reference of frozenMutables) {
     const mutable = reference.deref()
-    if (mutable === undefined) frozenMutables.delete(reference)
-    else if (mutable instanceof Date || scope === 'dates and bytes') backUp(mutable)
+
+    if (mutable === undefined) {
+      frozenMutables.delete(reference)
+    } else if (mutable instanceof Date) {
+      frozenDates.push(mutable)
+      frozenTimes.push(mutable.getTime())
+    } else if (scope === 'dates and bytes') {
+      backUp(mutable)
+    }
+  }
+}
+
+function backUpMovedFrozenDates(): void {
+  for (let i = 0; i < frozenDates.length; i++) {
+    const date = frozenDates[i] as Date
+    const timeMs = frozenTimes[i] as number
+    if (!Object.is(date.getTime(), timeMs)) backups.set(date, new Date(timeMs))
+  }
+
+  frozenDates.length = 0
+  frozenTimes.length = 0
+}
+
+/** Lets `run` call the setters of the state's dates, and undoes these writes afterwards. */
+export function undoDateWrites<T>(run: () => T): T {
+  const outerWrites = writesToUndo
+  const writes: [Date, number][] = []
+  writesToUndo = writes
+
+  try {
+    return run()
+  } finally {
+    writesToUndo = outerWrites
+    for (const [date, timeMs] of writes.reverse()) Date.prototype.setTime.call(date, timeMs)
   }
 }
 
 /** Runs a reducer. If it modifies any of the state's mutables, restores them and throws a `TypeError`. */
 export function forbidWrites<T>(scope: Scope, reducer: () => T): T {
   activeScope = scope
-  backUpFrozenMutables(scope)
+  watchFrozenMutables(scope)
 
   try {
     return reducer()
   } finally {
     activeScope = null
+    if (frozenDates.length > 0) backUpMovedFrozenDates()
     if (backups.size > 0) undoAndRejectWrites()
   }
 }

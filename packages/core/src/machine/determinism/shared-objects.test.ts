@@ -3,7 +3,7 @@
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
-import { resultsOf, startGroup } from './unguarded.test-support.ts'
+import { resultsOf, startGroup, viewWithoutGuard } from './unguarded.test-support.ts'
 
 type Boards = Record<string, Record<string, unknown>>
 
@@ -61,6 +61,7 @@ const attacks = [
   ['putAndReject', ['__proto__', 'isAdmin']],
   ['putInLocalObject', ['__proto__', 'isAdmin']],
   ['remove', ['constructor', 'keys']],
+  ['remove', ['constructor', 'name']],
   ['remove', ['__proto__', 'valueOf']],
   ['remove', ['__proto__', '__proto__']],
   ['copy', ['constructor', 'values', 'keys']],
@@ -86,14 +87,16 @@ for (const guard of [false, true]) {
   }
 }
 
-test('before protocol version 2, the write is undone too, but the command keeps its outcome', () => {
+test('under protocol 1, later commands still see the write, but the application does not', () => {
   const group = startGroup(machine, { protocol: 1 })
+  const putTodo = () => resultsOf(group.applyCommands([['put', ['todo', 'x']]]))
 
-  const applied = group.applyCommands([['put', ['__proto__', 'isAdmin']]])
+  equal(resultsOf(group.applyCommands([['put', ['__proto__', 'todo']]])), [undefined])
+  equal(putTodo(), ['failed'])
+  is('todo' in {}, false)
 
-  is('isAdmin' in {}, false)
-  equal(resultsOf(applied), [undefined])
-  is(group.replicated.state.writes, 1)
+  group.apply(viewWithoutGuard({ protocol: 2 }))
+  equal(putTodo(), [undefined])
 })
 
 test("the application's own additions stay, and fail no command", () => {

@@ -7,7 +7,7 @@
 import { QuorateError } from '../../errors.ts'
 
 // A call may have replaced the methods of `Object`.
-const { defineProperty, getOwnPropertyDescriptor, getOwnPropertyNames, getPrototypeOf, is: isSame } = Object
+const { getOwnPropertyDescriptor, getOwnPropertyNames, getPrototypeOf, is: isSame } = Object
 
 type Properties = Record<string, unknown>
 
@@ -18,13 +18,24 @@ interface Baseline {
   /** They have no prototype, so that a property which a call has added cannot become part of them. */
   readonly descriptors: ReadonlyMap<string, PropertyDescriptor>
 
-  /** The names and values that an assignment can replace. */
+  /** The properties whose values are compared after each call. */
   readonly names: readonly string[]
   readonly values: readonly unknown[]
 
   /** An assignment that adds a property raises this number. */
   readonly enumerableCount: number
 }
+
+/** A write to a property, or to the prototype if `name` is `null`. */
+type Write = { readonly object: object } & (
+  | { readonly name: string; readonly before: Descriptor; readonly after: Descriptor }
+  | { readonly name: null; readonly before: object | null; readonly after: object | null }
+)
+
+/** `undefined` if there is no such property. */
+type Descriptor = PropertyDescriptor | undefined
+
+const noWrites: readonly Write[] = []
 
 const inheritedFunctions = getOwnPropertyNames(Object.prototype)
   .map((name) => getOwnPropertyDescriptor(Object.prototype, name)?.value)
@@ -44,24 +55,21 @@ export function acceptSharedObjects(): void {
 }
 
 /**
- * Runs one call of the machine, and undoes its writes to shared objects.
+ * Runs one call of the machine.
  *
- * @throws {QuorateError} `Nondeterministic` if there was such a write, and `mustFail` is true
+ * @throws {QuorateError} `Nondeterministic` if it wrote to a shared object. The write is undone
  */
-export function protectSharedObjects<T>(run: () => T, mustFail: boolean): T {
+export function forbidSharedWrites<T>(run: () => T): T {
   try {
     return run()
   } finally {
-    if (!areUnchanged()) undoWrites(mustFail)
+    if (!areUnchanged()) undoAndRejectWrites()
   }
 }
 
-function undoWrites(mustFail: boolean): void {
-  const knownValues = new Set(baselines.flatMap(({ values }) => values))
-  const undoneCounts = baselines.map((baseline) => restore(baseline, knownValues))
-  acceptSharedObjects()
+function undoAndRejectWrites(): void {
+  if (undoWrites().length === 0) return
 
-  if (!mustFail || undoneCounts.every((count) => count === 0)) return
   throw new QuorateError(
     'Nondeterministic',
     "A name such as 'constructor' or '__proto__' led from a plain object to an object that the whole process " +
@@ -69,14 +77,42 @@ function undoWrites(mustFail: boolean): void {
   )
 }
 
+/** The writes of earlier calls of `confineSharedWrites`. */
+let confinedWrites: readonly Write[] = []
+
 /**
- * Restores an object, and returns the number of writes that this has undone.
- *
- * A new function is not undone, because an input cannot contain one. It comes from a library that installs a
- * polyfill on first use, which happens at another entry on each replica, and so must not decide an outcome.
+ * Runs one call of the machine under protocol 1, in which later calls saw its writes to shared objects. They
+ * still do, so that old entries keep their results, but no other code does.
  */
-function restore({ object, prototype, descriptors }: Baseline, knownValues: ReadonlySet<unknown>): number {
-  let undoneCount = 0
+export function confineSharedWrites<T>(run: () => T): T {
+  for (const write of confinedWrites) apply(write, 'after')
+
+  try {
+    return run()
+  } finally {
+    confinedWrites = areUnchanged() ? noWrites : undoWrites()
+  }
+}
+
+function undoWrites(): readonly Write[] {
+  const knownValues = new Set(baselines.flatMap(({ values }) => values))
+  const writes = baselines.flatMap((baseline) => findWrites(baseline, knownValues))
+  for (const write of writes) apply(write, 'before')
+
+  acceptSharedObjects()
+  return writes
+}
+
+/**
+ * Lists the writes that an input can have caused. A new function is not among them, because an input cannot
+ * contain one. It comes from a library that installs a polyfill on first use, which happens at another entry on
+ * each replica, and so must not decide an outcome.
+ */
+function findWrites(
+  { object, prototype, descriptors }: Baseline,
+  knownValues: ReadonlySet<unknown>,
+): Write[] {
+  const writes: Write[] = []
 
   for (const name of new Set([...descriptors.keys(), ...getOwnPropertyNames(object)])) {
     const before = descriptors.get(name)
@@ -87,15 +123,23 @@ function restore({ object, prototype, descriptors }: Baseline, knownValues: Read
     const isHiddenAddition = before === undefined && !after?.enumerable
     if (isUnchanged || isPolyfill || isHiddenAddition) continue
 
-    undoneCount += 1
-    if (before === undefined) Reflect.deleteProperty(object, name)
-    else defineProperty(object, name, before)
+    writes.push({ object, name, before, after })
   }
 
-  if (getPrototypeOf(object) === prototype) return undoneCount
+  const newPrototype = getPrototypeOf(object)
+  if (newPrototype !== prototype) writes.push({ object, name: null, before: prototype, after: newPrototype })
+  return writes
+}
 
-  Reflect.setPrototypeOf(object, prototype)
-  return undoneCount + 1
+function apply(write: Write, side: 'before' | 'after'): void {
+  if (write.name === null) {
+    Reflect.setPrototypeOf(write.object, write[side])
+    return
+  }
+
+  const descriptor = write[side]
+  if (descriptor === undefined) Reflect.deleteProperty(write.object, write.name)
+  else Reflect.defineProperty(write.object, write.name, descriptor)
 }
 
 function takeBaseline(object: Properties): Baseline {
@@ -105,12 +149,16 @@ function takeBaseline(object: Properties): Baseline {
   }
 
   const names = [...descriptors.keys()].filter((name) => descriptors.get(name)?.writable)
+
+  // A function's name can be deleted too, but it is slow to read, and other code relies only on this one.
+  if (isSame(object, Object)) names.push('name')
+
   const values = names.map((name) => object[name])
   const prototype = getPrototypeOf(object)
   return { object, prototype, descriptors, names, values, enumerableCount: countEnumerable(object) }
 }
 
-function describe(object: object, name: string): PropertyDescriptor | undefined {
+function describe(object: object, name: string): Descriptor {
   const descriptor = getOwnPropertyDescriptor(object, name)
   if (descriptor !== undefined) Reflect.setPrototypeOf(descriptor, null)
   return descriptor

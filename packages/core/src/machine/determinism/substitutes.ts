@@ -20,22 +20,26 @@ const constantReadsMax = 1_000_000
 const realNow = Date.now
 const realRandom = Math.random
 
-let call: CallValues | null = null
-let clockReads = 0
-let generator: { fraction(): number } | null = null
+interface RunningCall {
+  readonly values: CallValues
+  clockReads: number
+  generator: { fraction(): number } | null
+}
+
+let call: RunningCall | null = null
 
 function now(): number {
   if (call === null) return realNow()
 
-  clockReads += 1
-  return call.timeOfDay + Math.max(0, clockReads - constantReadsMax)
+  call.clockReads += 1
+  return call.values.timeOfDay + Math.max(0, call.clockReads - constantReadsMax)
 }
 
 function random(): number {
   if (call === null) return realRandom()
 
-  generator ??= call.createGlobalRandom()
-  return generator.fraction()
+  call.generator ??= call.values.createGlobalRandom()
+  return call.generator.fraction()
 }
 
 /** Runs one call of the machine with the substitutes. `Reflect.set` leaves frozen globals alone. */
@@ -43,10 +47,9 @@ export function withSubstitutes<T>(values: CallValues, run: () => T): T {
   // Read the originals every time, because a test may have replaced them with fakes.
   const outerNow = Date.now
   const outerRandom = Math.random
+  const outerCall = call
 
-  call = values
-  clockReads = 0
-  generator = null
+  call = { values, clockReads: 0, generator: null }
   Reflect.set(Date, 'now', now)
   Reflect.set(Math, 'random', random)
 
@@ -55,6 +58,6 @@ export function withSubstitutes<T>(values: CallValues, run: () => T): T {
   } finally {
     Reflect.set(Date, 'now', outerNow)
     Reflect.set(Math, 'random', outerRandom)
-    call = null
+    call = outerCall
   }
 }

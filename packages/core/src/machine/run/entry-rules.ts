@@ -18,6 +18,9 @@ export interface EntryRules {
 
   /** Whether a write to an object such as `Object.prototype` fails its call (shared-objects.ts). */
   readonly sharedWritesFail: boolean
+
+  /** Whether an index function can neither change a row's Date nor read the clock (index-calls.ts). */
+  readonly isolatesIndexFunctions: boolean
 }
 
 const prerelease: EntryRules = {
@@ -25,6 +28,7 @@ const prerelease: EntryRules = {
   substitutesGlobals: false,
   dateWritesFail: false,
   sharedWritesFail: false,
+  isolatesIndexFunctions: false,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -32,6 +36,7 @@ const protocol2: EntryRules = {
   substitutesGlobals: true,
   dateWritesFail: true,
   sharedWritesFail: true,
+  isolatesIndexFunctions: true,
 }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */

@@ -120,7 +120,8 @@ export class ReplicatedState<State = unknown> {
     this.#group = emptyGroupState(guard)
     this.#application = machine.open()
 
-    callInitial(machine, () => runMachine(guard, () => this.#application.begin(machine)))
+    const rules = findEntryRules(null, this.#group.versions)
+    callInitial(machine, () => runMachine(guard, rules, () => this.#application.begin(machine)))
     this.#application.finalize()
     history?.restart(this)
   }
@@ -333,7 +334,8 @@ export class ReplicatedState<State = unknown> {
 
     // The guard stays off, because rows may have been indexed without it. A trap in an index function would
     // make this snapshot unreadable for good.
-    runMachine(false, () => this.#application.restore(application, machine))
+    const rules = findEntryRules(group.id, group.versions)
+    runMachine(false, rules, () => this.#application.restore(application, machine))
     if (group.guard) this.#application.startGuard()
     this.#application.finalize()
 
@@ -461,7 +463,7 @@ export class ReplicatedState<State = unknown> {
   *#runAtomically<T>(context: EntryContext, guard: boolean, steps: Steps<T>): Steps<T> {
     try {
       for (;;) {
-        const step = runMachine(guard, () => steps.next())
+        const step = runMachine(guard, context.rules, () => steps.next())
         if (step.done) return step.value
 
         context.endCall()

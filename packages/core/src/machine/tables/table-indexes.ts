@@ -8,6 +8,7 @@
 import { badOption, messageOf } from '../../errors.ts'
 import { estimateBytes } from '../data/size.ts'
 import { BTree, compareKeys } from '../data/sorted-tree.ts'
+import { callIndexFunction } from '../determinism/index-calls.ts'
 import { backUpMutables } from '../determinism/mutable-values.ts'
 
 /** A value by which an index sorts. Values of different types are sorted by the names of their types. */
@@ -83,7 +84,7 @@ export class TableIndexes {
     // Date or Uint8Array in the value during a reducer's write.
     backUpMutables(value)
 
-    return this.#indexes.map(({ name, keyOf }) => toIndexKeys(name, keyOf(value)))
+    return this.#indexes.map(({ name, keyOf }) => toIndexKeys(name, callIndexFunction(keyOf, value)))
   }
 
   /**
@@ -91,7 +92,7 @@ export class TableIndexes {
    * where `backUpMutables` has no effect.
    */
   computeKeys(indexName: string, value: unknown): readonly IndexKey[] {
-    return toIndexKeys(indexName, this.#find(indexName).keyOf(value))
+    return toIndexKeys(indexName, callIndexFunction(this.#find(indexName).keyOf, value))
   }
 
   /** Replaces an entry's old items with its new ones, in every index. */

@@ -182,6 +182,8 @@ export class TableTree {
 
   /** Stores a row from `copyRow`. If an index function throws, nothing changes. */
   set({ key, value, walk }: Row, log: UndoLog): void {
+    if (walk.hasDate) protectDates(value)
+
     const previous = this.#tree.get(key)
     const move = this.#planIndexMove(key, previous, toStored(value))
     this.#recordUndo(log, key, previous, move)
@@ -194,7 +196,6 @@ export class TableTree {
 
     this.#store(key, value)
     if (move !== null) this.#indexes?.move(move)
-    if (walk.hasDate) protectDates(value)
   }
 
   /** Returns whether the key existed. */
