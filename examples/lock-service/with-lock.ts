@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Replica } from '@quorate/core'
+import { RenewableLease, SuspendMeter } from '@quorate/lease'
 import { findStatus, type machine, type Ticket } from './machine.ts'
 
 type Locks = Replica<typeof machine>
@@ -14,34 +15,8 @@ export interface HeldLock {
   readonly signal: AbortSignal
 }
 
-/** This process's claim to its request in the queue, whether that request waits or holds the lock. */
-class Lease extends AbortController {
-  readonly #name: string
-  #expiresAtMs = 0
-  #timer: NodeJS.Timeout | undefined
-
-  constructor(name: string) {
-    super()
-    this.#name = name
-    this.signal.addEventListener('abort', () => clearTimeout(this.#timer))
-  }
-
-  extend(expiresAtMs: number): void {
-    this.#expiresAtMs = expiresAtMs
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#expire(), Math.max(0, expiresAtMs - performance.now()))
-  }
-
-  /** Also looks at the clock, because the timer cannot fire while the process is busy or paused. */
-  throwIfEnded(): void {
-    if (performance.now() >= this.#expiresAtMs) this.#expire()
-    this.signal.throwIfAborted()
-  }
-
-  #expire(): void {
-    this.abort(new Error(`The lock '${this.#name}' could not be renewed in time`))
-  }
-}
+/** Returns the part of a TTL on which a holder can rely. The rest allows for a clock that is slow. */
+const termMs = (ttlMs: number): number => 0.9 * ttlMs
 
 /**
  * Waits for a lock, runs `work`, and releases the lock. Returns the result of `work`.
@@ -58,24 +33,25 @@ export async function withLock<T>(
 ): Promise<T> {
   const group = replica.with({ deadlineMs: ttlMs })
   const sentAtMs = performance.now()
+  const suspends = new SuspendMeter()
   const { token } = await group.submit.acquire({ name, owner: `node ${replica.status.self.nodeid}`, ttlMs })
 
   const ticket = { name, token }
-  const lease = new Lease(name)
+  const reason = () => new Error(`The lock '${name}' could not be renewed in time`)
 
   // The TTL counts from when a request was sent, because the group may have started its timer at any moment since.
-  lease.extend(sentAtMs + ttlMs)
-  keepRenewing(replica, ticket, ttlMs, lease).catch((error) => lease.abort(error))
+  const lease = new RenewableLease(sentAtMs + termMs(ttlMs), { graceMs: 0, reason, suspends })
+  keepRenewing(replica, ticket, ttlMs, lease).catch((error) => lease.end(error))
 
   try {
     await waitForGrant(replica, ticket, lease)
-    lease.throwIfEnded()
+    lease.signal.throwIfAborted()
 
     const result = await work({ token, signal: lease.signal })
-    lease.throwIfEnded()
+    lease.signal.throwIfAborted()
     return result
   } finally {
-    lease.abort(new Error(`The lock '${name}' was released`))
+    lease.end(new Error(`The lock '${name}' was released`))
 
     // If the release fails, the request has expired or soon will.
     await group.submit.release(ticket).catch(() => {})
@@ -83,7 +59,12 @@ export async function withLock<T>(
 }
 
 /** Renews the request until the lease ends. */
-async function keepRenewing(replica: Locks, ticket: Ticket, ttlMs: number, lease: Lease): Promise<never> {
+async function keepRenewing(
+  replica: Locks,
+  ticket: Ticket,
+  ttlMs: number,
+  lease: RenewableLease,
+): Promise<never> {
   const { signal } = lease
 
   while (true) {
@@ -91,20 +72,21 @@ async function keepRenewing(replica: Locks, ticket: Ticket, ttlMs: number, lease
 
     const sentAtMs = performance.now()
     await replica.with({ signal }).submit.renew({ ...ticket, ttlMs })
-    lease.throwIfEnded()
-    lease.extend(sentAtMs + ttlMs)
+    lease.extend(sentAtMs + termMs(ttlMs))
   }
 }
 
 /** Resolves once the lock is held. From then on, it still ends the lease if the request disappears. */
-function waitForGrant(replica: Locks, ticket: Ticket, lease: Lease): Promise<void> {
+function waitForGrant(replica: Locks, ticket: Ticket, lease: RenewableLease): Promise<void> {
   return new Promise((resolve, reject) => {
+    lease.signal.throwIfAborted()
+
     // The first call has the current status, so no grant can be missed.
     const unsubscribe = replica.subscribe(
       ({ locks }) => findStatus(locks, ticket),
       (status) => {
         if (status === 'held') resolve()
-        if (status === 'lost') lease.abort(new Error(`The lock '${ticket.name}' was lost`))
+        if (status === 'lost') lease.end(new Error(`The lock '${ticket.name}' was lost`))
       },
     )
 
