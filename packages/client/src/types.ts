@@ -1241,6 +1241,8 @@ export interface NodeReport {
   readonly stored: number | null
   /** Version of the replicated machine in the build. */
   readonly machineVersion: number
+  /** Highest version of Quorate's protocol in the build. Default: 1. */
+  readonly protocolVersion: number
   /** Commands applied in the last second. */
   readonly commitsPerSecond: number
   /** Recent latency of the commands submitted at this node, including those that failed. */
@@ -1631,6 +1633,8 @@ export interface TimerInfo {
 export interface UpgradeState {
   /** Version of the machine that the group runs; 0 if the node does not know it yet. */
   readonly machineVersion: number
+  /** Version of Quorate's protocol that the group runs; 0 if the node does not know it yet. */
+  readonly protocolVersion: number
   /** Whether an operator keeps the group at this version. */
   readonly isHeld: boolean
 }

@@ -10,7 +10,7 @@ import { hostname } from 'node:os'
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
 import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quorate/core'
-import { describeRing } from '@quorate/core/internal'
+import { describeRing, protocolVersions } from '@quorate/core/internal'
 import type { NewEvent } from '../../service/reports.ts'
 import { DrainRecorder } from './drain-events.ts'
 import { Load } from './load.ts'
@@ -301,6 +301,7 @@ export class GroupStatus {
       applied: status.applied,
       stored: status.stored?.last ?? null,
       machineVersion: this.#machine.version,
+      protocolVersion: protocolVersions.highest,
       commitsPerSecond: this.load.samples.at(-1)?.commitsPerSecond ?? 0,
       latencyMs: this.load.latencyMs,
       openCommands: status.pending.commands,

@@ -12,7 +12,8 @@ export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): 
   return { until: drain.until, effects: [...drain.effects], isLeading: drain.isLeading }
 }
 
-/** Returns the machine version that the group runs, and whether an operator has put upgrades on hold. */
+/** Returns the versions that the group runs, and whether an operator has put upgrades on hold. */
 export function describeUpgrade({ status }: Pick<Replica, 'status'>): UpgradeState {
-  return { machineVersion: status.versions.machine, isHeld: status.isUpgradeHeld }
+  const { machine, protocol } = status.versions
+  return { machineVersion: machine, protocolVersion: protocol, isHeld: status.isUpgradeHeld }
 }

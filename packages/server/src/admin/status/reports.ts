@@ -44,6 +44,7 @@ export const placeholderReport: Report = {
   applied: 0,
   stored: null,
   machineVersion: 0,
+  protocolVersion: 0,
   commitsPerSecond: 0,
   latencyMs: null,
   openCommands: 0,

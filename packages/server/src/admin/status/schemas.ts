@@ -72,6 +72,7 @@ export const report = z.object({
     .nullable()
     .describe('Entries up to this index are on the disk of the node; `null` without storage'),
   machineVersion: nonNegative.describe('Version of the replicated machine in the build'),
+  protocolVersion: nonNegative.default(1).describe("Highest version of Quorate's protocol in the build"),
   commitsPerSecond: nonNegative.describe('Commands applied in the last second'),
   latencyMs: latency
     .nullable()
@@ -129,6 +130,9 @@ export const upgrade = z
   .object({
     machineVersion: nonNegative.describe(
       'Version of the machine that the group runs; 0 if the node does not know it yet',
+    ),
+    protocolVersion: nonNegative.describe(
+      "Version of Quorate's protocol that the group runs; 0 if the node does not know it yet",
     ),
     isHeld: z.boolean().describe('Whether an operator keeps the group at this version'),
   })

@@ -10,6 +10,7 @@ import { defineService, type Service } from '../../service/define-service.ts'
 import { createCli, runCli } from '../command-line/index.ts'
 import type { Io } from '../command-line/io.ts'
 import { createShell, operatorCommands, type ServiceInfo } from './index.ts'
+import { describeUpgrade } from './upgrade.ts'
 
 const v1 = defineMachine({ name: 'tally', version: 1, initial: () => ({}), reducers: { touch() {} } })
 const older = defineService({ machine: v1 })
@@ -63,11 +64,23 @@ test('a node can roll back while the upgrade is held, and releasing the hold swi
   await install(older, 2)
   match(await run('status'), /VERSION\n1 .* 2\n2 .* 1\n3 .* 2\n\nThe group stays at version 1/)
   match(await run('upgrade', 'release'), /^0: The group runs version 1\. .* new build: 2\.$/)
-  is(await run('upgrade', 'hold', '--json'), '0: {"machineVersion":1,"isHeld":true}')
+  is(await run('upgrade', 'hold', '--json'), '0: {"machineVersion":1,"protocolVersion":2,"isHeld":true}')
 
   await install(newer, 2)
   is(await run('upgrade', 'release'), '0: The group runs version 2.')
   not.match(await run('status'), 'VERSION')
+})
+
+test('a switch that raises only the protocol version names the nodes that it waits for', () => {
+  const upgrade = { machineVersion: 1, protocolVersion: 1, isHeld: false }
+  const nodes = [2, 1, 2].map((protocolVersion, i) => ({
+    ...upgrade,
+    node: i + 1,
+    state: 'ready',
+    protocolVersion,
+  }))
+
+  match(describeUpgrade({ upgrade, nodes: nodes as never }, { name: 'tally' }), /run the new build: 2\.$/)
 })
 
 test('the release fails if the migration does', async () => {

@@ -1,4 +1,5 @@
-// The `upgrade` command, which controls when a group moves to a new version of its state machine.
+// The `upgrade` command, which controls when a group moves to a new version of its state machine, or of
+// Quorate's protocol.
 //
 // During a rollout, the nodes get a new build one at a time while the group keeps running the old version.
 // Once they all have it, the group switches: it migrates its state, which old builds can then no longer open.
@@ -19,6 +20,7 @@ no longer open the data. The hold survives restarts. "status" shows the version 
 const pollIntervalMs = 250
 
 type Rollout = Pick<Status, 'upgrade' | 'nodes'>
+type Versions = Pick<NodeReport, 'machineVersion' | 'protocolVersion'>
 
 export function addUpgradeCommands(cli: Command, shell: Shell): void {
   const parent = cli.command('upgrade').description('hold the switch to a new version, and release it')
@@ -68,8 +70,8 @@ export async function waitForSwitch(
   let status = await admin.query.status()
   if (status.upgrade.isHeld || listBlockingNodes(status).length > 0) return status
 
-  const oldVersion = status.upgrade.machineVersion
-  while (status.upgrade.machineVersion <= oldVersion) {
+  const before = status.upgrade
+  while (!isNewer(status.upgrade, before)) {
     throwIfSwitchFailed(status, completedStep)
 
     await pause(pollIntervalMs, { signal: shell.signal })
@@ -91,15 +93,15 @@ function throwIfSwitchFailed({ upgrade, problems }: Status, completedStep: strin
 
 /** Lists the nodes that prevent the switch: absent voters, and present nodes without a newer build. */
 function listBlockingNodes({ upgrade, nodes }: Rollout): NodeReport[] {
-  return nodes.filter(({ state, role, machineVersion }) => {
-    if (state === 'silent') return role === 'voter'
-    return machineVersion <= upgrade.machineVersion
-  })
+  return nodes.filter((node) => (node.state === 'silent' ? node.role === 'voter' : !isNewer(node, upgrade)))
 }
 
 function hasNewerBuild({ upgrade, nodes }: Rollout): boolean {
-  const groupVersion = upgrade.machineVersion
-  return groupVersion > 0 && nodes.some(({ machineVersion }) => machineVersion > groupVersion)
+  return upgrade.machineVersion > 0 && nodes.some((node) => isNewer(node, upgrade))
+}
+
+function isNewer(a: Versions, b: Versions): boolean {
+  return a.machineVersion > b.machineVersion || a.protocolVersion > b.protocolVersion
 }
 
 /** Formats a node's machine version and application version, or `-` if the node has never reported. */
