@@ -34,6 +34,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'no-such-entry': 'The node does not have this log entry, or no longer has it.',
   'no-such-file': 'The web page has no such file. Reload the page.',
   'no-such-method': 'The path does not accept this method.',
+  'states-differ':
+    'The nodes have different states, and none has a majority. Only stale reads work until an operator repairs the group.',
   'votes-elsewhere': 'The host cannot be removed, because it votes in the group of another service.',
   'no-such-node': 'There is no node with this id.',
   'no-such-route':
