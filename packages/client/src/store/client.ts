@@ -58,11 +58,12 @@ export class StoreClient implements AsyncDisposable {
 
   /**
    * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same store revision.
+   * With `stale`, this works without a majority, too.
    *
    * @throws {ServiceError} `compacted` if this revision was compacted or lost before the last page was read
    */
-  list(prefix = ''): AsyncGenerator<KeyValue, void> {
-    return this.#calls.list('list', { prefix, limit: keysPerPage })
+  list(prefix = '', { stale }: Pick<QueryOptions, 'stale'> = {}): AsyncGenerator<KeyValue, void> {
+    return this.#calls.list('list', { prefix, limit: keysPerPage }, { stale })
   }
 
   /** Yields a key's changes since the last compaction, newest first. */

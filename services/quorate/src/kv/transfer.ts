@@ -4,10 +4,8 @@
 // from-etcd.ts and from-file.ts are loaded on demand, because they need the store's package, which would slow
 // down the start of every other command.
 
-import { type ServiceClient, StoreClient, type StoreOperations } from '@quorate/client'
-import { connectThrough } from '@quorate/client/internal'
+import { StoreClient } from '@quorate/client'
 import { type AnyCommand, type Command, type Io, UsageError } from '@quorate/server/internal/command-line'
-import { GroupClient } from '@quorate/server/internal/commands'
 import { withClient } from '../connection.ts'
 import { describeFile, formatCount, jsonHelp, type OutputOptions, readFileOrInput } from '../text.ts'
 import { addEtcdOptions, type EtcdOptions, readEtcdOptions } from './etcd-options.ts'
@@ -19,12 +17,6 @@ interface ImportOptions extends OutputOptions {
   readonly dryRun?: boolean
 }
 
-const keysPerPage = 1000
-
-class ExportClient extends GroupClient {
-  readonly store: ServiceClient<StoreOperations> = connectThrough(this.nodes, 'store')
-}
-
 export function addExportCommand(parent: Command, io: Io): void {
   parent
     .command('export')
@@ -32,15 +24,14 @@ export function addExportCommand(parent: Command, io: Io): void {
     .argument('[prefix]', 'only keys that start with this', '')
     .option('--stale', 'print what the node last knew, even if it has no majority or the states differ')
     .action((prefix, { stale = false }, self) =>
-      withClient(ExportClient, self, io, (client) => exportKeys(client, prefix, stale, io)),
+      withClient(StoreClient, self, io, (client) => exportKeys(client, prefix, stale, io)),
     )
 }
 
-async function exportKeys({ store }: ExportClient, prefix: string, stale: boolean, io: Io): Promise<void> {
-  const keys = store.list.list({ prefix, limit: keysPerPage }, { stale })
+async function exportKeys(client: StoreClient, prefix: string, stale: boolean, io: Io): Promise<void> {
   let leasedCount = 0
 
-  for await (const { revision: _revision, expiresAtMs, ...content } of keys) {
+  for await (const { revision: _revision, expiresAtMs, ...content } of client.list(prefix, { stale })) {
     if (expiresAtMs === null) {
       await io.out(JSON.stringify(content))
     } else {
