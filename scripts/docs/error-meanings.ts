@@ -30,12 +30,12 @@ export const responseMeanings: Readonly<Record<string, string>> = {
     '`recover`: a missing node responds, but its certificate or its response does not rule out a majority. Stop that node.',
   'no-page': 'The web page is not built.',
   'no-quorum': 'This node has no majority. Ask another node, or read with `?stale=true`.',
+  'states-differ':
+    'The nodes have different states, and none has a majority. Only stale reads work until an operator repairs the group.',
   'no-step': 'The playground has no tour, or a step of it is still running.',
   'no-such-entry': 'The node does not have this log entry, or no longer has it.',
   'no-such-file': 'The web page has no such file. Reload the page.',
   'no-such-method': 'The path does not accept this method.',
-  'states-differ':
-    'The nodes have different states, and none has a majority. Only stale reads work until an operator repairs the group.',
   'votes-elsewhere': 'The host cannot be removed, because it votes in the group of another service.',
   'no-such-node': 'There is no node with this id.',
   'no-such-route':

@@ -17,9 +17,13 @@ export function termMs(ttlMs: number): number {
   return ttlMs - ttlMs / 10
 }
 
-/** Returns the grace period for a holder that has not chosen one. */
+/**
+ * Returns the grace period for a holder that has not chosen one. It leaves at least two thirds of the TTL as
+ * safe time, which a session needs to survive slow commits.
+ */
 export function defaultGraceMs(ttlMs: number): number {
-  return Math.min(ttlMs / 3, defaultGraceMsMax)
+  const safeMsMin = (2 * ttlMs) / 3
+  return Math.min(termMs(ttlMs) - safeMsMin, defaultGraceMsMax)
 }
 
 /**

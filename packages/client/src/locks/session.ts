@@ -26,7 +26,8 @@ export interface SessionOptions {
 
   /**
    * The signals of the session and its locks fire at least this long before the group may expire the session, in
-   * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
+   * milliseconds. Holders need this time to stop. Default: 5,000, or 7/30 of `ttlMs` if that is less, such
+   * as 3,500 of 15,000.
    */
   readonly graceMs?: number | undefined
 

@@ -42,8 +42,8 @@ export type HoldLock = (
 /**
  * Returns a function that acquires locks for this node.
  *
- * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5
- * s earlier. Default: the group's default, which survives the failure of another host
+ * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires a few
+ * seconds earlier. Default: the group's default, which survives the failure of another host
  */
 export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = null): HoldLock {
   const client = nodeClientName(replica.status.self.nodeid)

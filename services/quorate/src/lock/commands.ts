@@ -75,7 +75,7 @@ function addRunCommand(parent: Command, io: Io): void {
     )
     .option(
       '--grace <duration>',
-      'time for COMMAND to clean up when its lock is lost; default: 5s, at most ttl / 3',
+      'time for COMMAND to clean up when its lock is lost; default: 5s, less if ttl is below 22s',
       duration,
     )
     .option('--pass-token', 'let COMMAND inherit the access token in $QUORATE_TOKEN')
