@@ -69,7 +69,12 @@ test('index functions that move a Date or read the clock give a restarted replic
 })
 
 test('the same holds if a migration adds them', () => {
-  const machine = defineMachine({ ...indexed, version: 2, previous: plain, migrate: (state) => state as never })
+  const machine = defineMachine({
+    ...indexed,
+    version: 2,
+    previous: plain,
+    migrate: (state) => state as never,
+  })
   const groups = [startGroup(machine), startGroup(machine)]
   applyToAll(groups, [['add']])
 
