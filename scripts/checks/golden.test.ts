@@ -23,16 +23,20 @@ test('no golden file has changed, disappeared or been added', () => {
   ok(changes.length === 0, [...changes, advice].join('\n'))
 })
 
-test('every release in the changelog has its golden folders', () => {
+test('every release in the changelog, and every format that we promise to open, has its golden folders', () => {
   const changelog = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
   const releases = [...changelog.matchAll(/^## (\d\S*)/gm)].map(([, release = '']) => release)
 
-  const missing = releases
+  // A format without a release is named after its commit.
+  const compatibility = readFileSync(join(root, 'docs/operations/compatibility.md'), 'utf8')
+  const commits = [...compatibility.matchAll(/^\| \D+ \| `(\w+)` \|/gm)].map(([, commit = '']) => commit)
+
+  const missing = [...releases, ...commits]
     .flatMap((release) => [join(golden, release, 'SHA256SUMS'), join(golden, release, 'replica/SHA256SUMS')])
     .filter((file) => !existsSync(file))
     .map((file) => `${file} is missing`)
 
-  ok(releases.length > 0)
+  ok(releases.length > 0 && commits.length > 0)
   ok(missing.length === 0, [...missing, advice, 'For a new release, run `npm run golden`.'].join('\n'))
 })
 
