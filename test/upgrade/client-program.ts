@@ -6,7 +6,7 @@ import { serve } from '../support/remote.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 import { Load } from './load.ts'
 
-/** What the application has done so far. */
+/** The application's progress so far. */
 export interface Progress {
   /** The keys whose puts were confirmed. The value of each is its own name. */
   readonly written: string[]

@@ -158,7 +158,7 @@ export function badOption(message: string): never {
   throw new QuorateError('BadOption', message)
 }
 
-/** What to do with data that is intact, but that this build cannot use. It never leads to an empty group. */
+/** The advice for data that is intact, but that this build cannot use. It never leads to an empty group. */
 export const keepDataAdvice = 'Nothing in it was changed. Keep it, and open it with the build that wrote it'
 
 /**
@@ -172,7 +172,7 @@ export function otherBuildError(subject: string, part: string, cause?: unknown):
   return new QuorateError('UnknownFormat', `${problem}. ${keepDataAdvice}`, { cause })
 }
 
-/** What to do with a damaged data directory. Every node may get this advice, so it has to be safe on all. */
+/** The advice for a damaged data directory. Every node may get it, so it has to be safe on all. */
 export const damageAdvice: string =
   'If another voter still has its data and starts without an error, move this directory away, keep it, and ' +
   'open the replica with an empty one, so that it fetches the state. ' +

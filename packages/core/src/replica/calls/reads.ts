@@ -20,7 +20,7 @@ interface ReadsOptions {
 }
 
 /**
- * What a read is for:
+ * The purpose of a read:
  *
  * - `state` returns the machine's data to the application, and is the only kind that a halt rejects (R13.9).
  * - `barrier` waits for the log, as backups and changes of the metadata do.

@@ -1,4 +1,4 @@
-// What a replica reports about members whose messages it cannot decode (R4.1).
+// Tests a replica's reports about members whose messages it cannot decode (R4.1).
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
