@@ -191,7 +191,7 @@ test('the clock is compared with that of a running service', async () => {
     // Sets the CLI's clock ten minutes ahead.
     const ahead = 'data:text/javascript,{const{now}=Date;Date.now=()=>now()+6e5}'
     const finding = await diagnose({ through: ['env', `NODE_OPTIONS=--import=${ahead}`] })
-    match(finding('group-clock'), /^failed: The clock is \d+ s ahead of that of node 1.*NTP/)
+    match(finding('group-clock'), /^failed: The clock is [\d.hms ]+ ahead of that of node 1.*NTP/)
   } finally {
     await Promise.all(services.map((service) => service.kill('SIGKILL')))
   }

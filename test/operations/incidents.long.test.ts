@@ -102,7 +102,7 @@ test('a dead host is reported, and so is its return', async () => {
   await service(3).kill('SIGKILL')
 
   // Until Corosync has excluded the host, no node can know which one has died.
-  await waitForLog(1, /delivered nothing for \d+ s, so a host has probably died.* Wait .* up to 8 s/)
+  await waitForLog(1, /delivered nothing for [\d.]+m?s, so a host has probably died.* Wait .* up to 8s/)
   match(await waitForReport(1, 'Node 3 has not reported', 'Start the node and its Corosync'), /^1: /)
 
   const log = await waitForLog(

@@ -241,7 +241,7 @@ test('a command that requests a short lease gets a warning', async () => {
   is(code, 0)
   match(
     stderr,
-    /^quorate: With a ttl of 20 s, the death of any host .* about 23\.5 s .* 65\.6 s survives that\n$/,
+    /^quorate: With a ttl of 20s, the death of any host .* about 2[34]s .* 1m 6s survives that\n$/,
   )
 })
 
@@ -340,7 +340,7 @@ test('a node stops when its drain timeout expires, or on a second signal', async
 
   start(1, '--drain-timeout', '1')
   await waitUntil(() => listStarted('long').length === 2, 'the run has begun again')
-  match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)
+  match(await stop(1), /--drain-timeout is 1s\. It aborts: .* of long/)
 })
 
 test.after(() => cluster?.close())

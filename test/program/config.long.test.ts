@@ -70,7 +70,7 @@ inBrowser(
 
     await page.getByLabel('Value').fill('600000')
     await page.getByRole('button', { name: 'Save' }).click()
-    await page.getByText(/on node 1, .*default: 5 min/).waitFor()
+    await page.getByText(/on node 1, .*default: 5m/).waitFor()
     is(ttlMsMax(), 600_000)
 
     const advanced = page.locator('section', { hasText: 'Advanced settings of the group' })

@@ -72,8 +72,8 @@ test('status fails if something is wrong, and says what to do', async ({ nodes }
   await waitUntil(async () => /^3 +silent/m.test(await status()))
 
   match(await status(), /^Node 3 .*[Ss]tart/)
-  match(await status(), /^3 +silent for \d+ s( +-){5}$/m)
-  match((await finish('members')).out.join('\n'), /^3 .* silent for \d+ s +- /m)
+  match(await status(), /^3 +silent for [\d.]+s( +-){5}$/m)
+  match((await finish('members')).out.join('\n'), /^3 .* silent for [\d.]+s +- /m)
   is((await finish('status')).code, 1)
 
   // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the

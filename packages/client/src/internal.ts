@@ -1,6 +1,12 @@
 // Exports of `@quorate/client/internal`. They are meant for our own packages, and may change in any release.
 
-export { type Explanation, formatExplanation, recognizeCopies, TransientMap } from '@quorate/util'
+export {
+  type Explanation,
+  findUnitOfName,
+  formatExplanation,
+  recognizeCopies,
+  TransientMap,
+} from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {

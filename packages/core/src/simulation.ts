@@ -78,5 +78,5 @@ export { ReplicatedState } from './machine/state/replicated-state.ts'
 
 // Helpers for a simulator's own API and options
 
-export { createByName } from '@quorate/util'
+export { createByName, formatRoughDuration } from '@quorate/util'
 export { failOnProblem, unknownName } from './check-options.ts'

@@ -46,7 +46,7 @@ test('after the timeout, CS_ERR_TRY_AGAIN is thrown with the timeout in its mess
   is((error as CorosyncError).code, 'CS_ERR_TRY_AGAIN')
   match(
     (error as CorosyncError).message,
-    /^cpg_join: CS_ERR_TRY_AGAIN\. Gave up after 0\.06 s\. Corosync cannot form a ring/,
+    /^cpg_join: CS_ERR_TRY_AGAIN\. Gave up after 60ms\. Corosync cannot form a ring/,
   )
 })
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { formatDuration } from '@quorate/util'
 import { CorosyncError } from './errors.ts'
 
 const initialDelayMs = 5
@@ -34,7 +35,7 @@ function isRetryable(error: unknown): error is CorosyncError {
 
 function timeoutError(lastError: CorosyncError, timeoutMs: number): CorosyncError {
   const hint =
-    `Gave up after ${timeoutMs / 1000} s. Corosync cannot form a ring, or is overloaded. ` +
+    `Gave up after ${formatDuration(timeoutMs)}. Corosync cannot form a ring, or is overloaded. ` +
     'See corosync-quorumtool -s and the Corosync log.'
   return new CorosyncError(lastError.code, lastError.call, hint)
 }

@@ -2,9 +2,10 @@
 
 export { createByName } from './by-name.ts'
 export { recognizeCopies } from './copies.ts'
-export { durationForm, parseDuration } from './durations.ts'
+export { durationForm, formatDuration, formatRoughDuration, parseDuration } from './durations.ts'
 export { type Explanation, formatExplanation } from './explanation.ts'
 export { allowManyListeners } from './listeners.ts'
+export { findUnitOfName } from './name-units.ts'
 export { pause } from './pause.ts'
 export { checkSignalOption, signalOptionProblem } from './signal-option.ts'
 export { parseSize } from './sizes.ts'

@@ -14,6 +14,7 @@ import {
   ReplicaSlot,
   type Report,
 } from '@quorate/testkit/internal/nemesis'
+import { formatDuration } from '@quorate/util'
 import { seededFaultNames } from '../../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 import { Clocks } from '../clocks.ts'
@@ -212,14 +213,14 @@ class RegisterWorkload implements Workload<RegisterStats> {
 
     summary['Longest pause'] = this.#describeStall(longestStall)
     summary['Converged'] =
-      convergedMs === null ? 'never' : `${formatSeconds(convergedMs)} after the last fault`
+      convergedMs === null ? 'never' : `${formatDuration(convergedMs)} after the last fault`
     return summary
   }
 
   #describeStall({ beginMs, lastsMs }: Stall): string {
     // Match the timestamps in the journal, which starts earlier than the history.
     const journalTimeMs = this.#history.startMs + beginMs - this.#context.journal.beginMs
-    return `${formatSeconds(lastsMs)} without a response, from ${formatSeconds(journalTimeMs)} on`
+    return `${formatDuration(lastsMs)} without a response, from ${formatDuration(journalTimeMs)} on`
   }
 
   #spawnReplica(node: ClusterNode): ReplicaProcess {
@@ -269,8 +270,4 @@ class RegisterWorkload implements Workload<RegisterStats> {
   #isKilledByFault(node: number): boolean {
     return this.nemesis.faults.some((fault) => killsReplica(fault) && fault.node === node)
   }
-}
-
-function formatSeconds(ms: number): string {
-  return `${(ms / 1000).toFixed(2)} s`
 }

@@ -7,7 +7,15 @@ import { describeApplication as describe } from '#transport'
 /** Names this process and its host; `undefined` in a browser. */
 export const describeApplication: (file?: string) => string | undefined = describe
 
-export { durationForm, parseDuration, parseSize, pause, reasonOf } from '@quorate/util'
+export {
+  durationForm,
+  formatDuration,
+  formatRoughDuration,
+  parseDuration,
+  parseSize,
+  pause,
+  reasonOf,
+} from '@quorate/util'
 export { resultOf } from './errors.ts'
 export { Nodes } from './nodes.ts'
 export type { NodeResponse, Request } from './request.ts'

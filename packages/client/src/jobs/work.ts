@@ -5,7 +5,7 @@
 // places at the same time, even if the application or the node is cut off.
 
 import { Lease, RenewableLease, SuspendMeter } from '@quorate/lease'
-import { pause, reasonOf, stackOf } from '@quorate/util'
+import { formatDuration, pause, reasonOf, stackOf } from '@quorate/util'
 import type { ServiceCalls } from '../base/calls.ts'
 import type { Node } from '../base/channels/node.ts'
 import { throwInvalidField } from '../base/encode.ts'
@@ -178,7 +178,7 @@ class RunWorker {
     if (finished.aborted) return
 
     const { handler, run } = this.assignment
-    const message = `The handler '${handler}' of run ${run} still runs ${stopWarningMs / 1000} seconds after its signal has fired, so the job may run twice at the same time. Pass the signal to everything that it awaits`
+    const message = `The handler '${handler}' of run ${run} still runs ${formatDuration(stopWarningMs)} after its signal has fired, so the job may run twice at the same time. Pass the signal to everything that it awaits`
     this.#output.add(`${message}\n`)
     this.#warn(message)
   }

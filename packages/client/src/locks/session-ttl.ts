@@ -7,6 +7,8 @@
 //   renewal sent       signals fire       all work has stopped       the group may expire the session
 //   |--- safe time ----|--- graceMs ------|--- clock margin ---------|
 
+import { formatDuration, formatRoughDuration } from '@quorate/util'
+
 const defaultGraceMsMax = 5_000
 const renewalsPerSafeTime = 3
 const retriesPerSafeTime = 20
@@ -62,17 +64,12 @@ export function shortSessionWarning(
   const defaultSafeMs = termMs(defaultTtlMs) - defaultGraceMs(defaultTtlMs)
   if (!isOutageKnown || termMs(ttlMs) - graceMs >= defaultSafeMs) return null
 
-  let settings = `a ttl of ${formatSeconds(ttlMs)}`
-  if (graceMs !== defaultGraceMs(ttlMs)) settings += ` and a grace of ${formatSeconds(graceMs)}`
+  let settings = `a ttl of ${formatDuration(ttlMs)}`
+  if (graceMs !== defaultGraceMs(ttlMs)) settings += ` and a grace of ${formatDuration(graceMs)}`
 
   return (
     `With ${settings}, the death of any host can expire this session and its locks: ` +
-    `nobody can renew a session for about ${formatSeconds(failureDetectionMs)} then. ` +
-    `The default ttl of ${formatSeconds(defaultTtlMs)} survives that`
+    `nobody can renew a session for about ${formatRoughDuration(failureDetectionMs)} then. ` +
+    `The default ttl of ${formatRoughDuration(defaultTtlMs)} survives that`
   )
-}
-
-/** Rounds up to a tenth of a second. */
-function formatSeconds(ms: number): string {
-  return `${Math.ceil(ms / 100) / 10} s`
 }

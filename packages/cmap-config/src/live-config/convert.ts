@@ -5,7 +5,7 @@
 // We list the readings by preference, and choose the first one that the schema's shape (shape.ts) allows.
 
 import { isUtf8 } from 'node:buffer'
-import { durationForm, parseDuration, parseSize } from '@quorate/util'
+import { durationForm, findUnitOfName, parseDuration, parseSize } from '@quorate/util'
 import type { Shape } from './shape.ts'
 
 /** A converted value, or the reason why there is none. The reason never contains the value. */
@@ -145,31 +145,12 @@ function parseUnit(name: string, text: string): number | undefined {
   // A bare number already has the unit of the name.
   if (!/[a-z]/i.test(text)) return undefined
 
-  const unit = findUnit(name)
+  const unit = findUnitOfName(name)
   if (unit === 'ms') return durationForm.test(text) ? parseDuration(text) : undefined
   if (unit !== 'bytes') return undefined
 
   const bytes = parseSize(text)
   return Number.isNaN(bytes) ? undefined : bytes
-}
-
-/** The parts of a name that can follow its unit, as in `bytesPerClientMax`. */
-const qualifiers = /(Per[A-Z][a-z]*|Max|Min|Limit)+$/
-
-/** A word that makes a size count something other than bytes, as in `mbCacheSize` or `maxKBytes`. */
-const multiplier = /^([kmgt]i?b?|kilo|mega|giga|tera|kibi|mebi|gibi|tebi)$/i
-
-/**
- * Returns the unit with which a name ends, if we can convert to it. `maxSizeMb` has none, because `50MB`
- * must not become 50,000,000 there.
- */
-function findUnit(name: string): 'ms' | 'bytes' | null {
-  const words = name.replace(qualifiers, '').split(/(?=[A-Z])/)
-  const lastWord = words.at(-1) ?? ''
-  if (lastWord === 'Ms') return 'ms'
-
-  const isSize = /^(bytes|size)$/i.test(lastWord)
-  return isSize && !words.some((word) => multiplier.test(word)) ? 'bytes' : null
 }
 
 /** Returns the end of the error message for a value that has no reading, or an empty string. */
@@ -180,7 +161,7 @@ function suggestFix(name: string, shape: Shape, raw: unknown, depth: number): st
   const isNumeric = shape.allows(1) || shape.allows(1n)
   if (isNumeric && leadingZero.test(toText(raw) ?? '')) return ', without a leading zero'
 
-  const unit = shape.allows(1) ? findUnit(name) : null
+  const unit = shape.allows(1) ? findUnitOfName(name) : null
   if (unit === 'ms') return ', or a duration such as 500ms, 30s, 10m, 2h or 7d'
   return unit === 'bytes' ? ', or a size such as 500kB or 2GiB' : ''
 }

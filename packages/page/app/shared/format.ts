@@ -2,20 +2,13 @@
 
 import { durationForm, parseDuration } from '@quorate/client/base'
 
+export { formatDuration, formatRoughDuration } from '@quorate/client/base'
 export { formatBytes } from '@quorate/client/internal'
 
 export const secondMs = 1_000
 export const minuteMs = 60 * secondMs
 export const hourMs = 60 * minuteMs
 export const dayMs = 24 * hourMs
-
-/** Time units, largest first. Tables use the symbol, and sentences use the word. */
-const units = [
-  { ms: dayMs, symbol: 'd', word: 'day' },
-  { ms: hourMs, symbol: 'h', word: 'hour' },
-  { ms: minuteMs, symbol: 'min', word: 'minute' },
-  { ms: secondMs, symbol: 's', word: 'second' },
-] as const
 
 /** The job service applies the same cap to durations. */
 const durationMsMax = 3_660 * dayMs
@@ -34,35 +27,6 @@ const numberFormat = new Intl.NumberFormat('en')
 /** Example: `48,021`. */
 export function formatNumber(value: number): string {
   return numberFormat.format(value)
-}
-
-/** Examples: `1.4 ms`, `27 ms`. */
-export function formatLatency(ms: number): string {
-  const isSingleDigit = ms > 0 && ms < 10
-  return isSingleDigit ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`
-}
-
-/** Formats a duration in its two largest units. Example: `3 d 4 h`. */
-export function formatDuration(ms: number): string {
-  const largestUnits = units.filter((unit) => ms >= unit.ms).slice(0, 2)
-  const parts = largestUnits.flatMap((unit, index) => {
-    const largerUnitMs = largestUnits[index - 1]?.ms ?? Number.POSITIVE_INFINITY
-    const count = Math.floor((ms % largerUnitMs) / unit.ms)
-    return count > 0 ? [`${count} ${unit.symbol}`] : []
-  })
-  return parts.join(' ') || '0 s'
-}
-
-/** Like `formatDuration`, but with one decimal below 10 s. */
-export function formatElapsed(ms: number): string {
-  if (ms < 10 * secondMs) return `${(Math.max(0, ms) / secondMs).toFixed(1)} s`
-  return formatDuration(ms)
-}
-
-/** Spells out an exact duration so that it can follow "Every". Examples: `10 minutes`, `hour`. */
-export function formatInterval(ms: number): string {
-  const unit = units.find((candidate) => ms % candidate.ms === 0) ?? { ms: 1, word: 'millisecond' }
-  return ms === unit.ms ? unit.word : `${ms / unit.ms} ${unit.word}s`
 }
 
 /** Parses a duration such as `1h 30m`. Returns 0 if `text` is not a duration. */

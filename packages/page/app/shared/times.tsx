@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact'
 import { now } from '../group/group.ts'
-import { formatDayAndTime, formatDuration, formatExactTime, secondMs } from './format.ts'
+import { formatDayAndTime, formatExactTime, formatRoughDuration, secondMs } from './format.ts'
 
 interface TimeProps {
   /** Wall-clock time, in milliseconds since the Unix epoch. */
@@ -20,7 +20,12 @@ export function RelativeTime({ ms }: TimeProps): JSX.Element {
 
 function formatAge(ageMs: number): string {
   if (Math.abs(ageMs) < secondMs) return 'now'
-  return ageMs < 0 ? `in ${formatDuration(-ageMs)}` : `${formatDuration(ageMs)} ago`
+  return ageMs < 0 ? `in ${formatTicking(-ageMs)}` : `${formatTicking(ageMs)} ago`
+}
+
+/** Omits fractions of a second, because the page's clock ticks only once a second. */
+function formatTicking(ms: number): string {
+  return formatRoughDuration(Math.floor(ms / secondMs) * secondMs)
 }
 
 /** Shows when something happened or will happen. */
@@ -36,7 +41,7 @@ export function AbsoluteTime({ ms }: TimeProps): JSX.Element {
 export function ElapsedTime({ ms }: TimeProps): JSX.Element {
   return (
     <time dateTime={new Date(ms).toISOString()} title={`since ${formatExactTime(ms)}`}>
-      {formatDuration(Math.max(0, now.value - ms))}
+      {formatTicking(now.value - ms)}
     </time>
   )
 }

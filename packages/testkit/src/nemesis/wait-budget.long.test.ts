@@ -44,14 +44,14 @@ test('on an idle host, a stuck group is reported after the timeout', () => {
 
   is(afterS, 60)
   not.instance(error, NotJudged)
-  match(error.message, /^Waited 60 s for a commit\. Time in which .+ is not included\.\nNothing moves\.$/)
+  match(error.message, /^Waited 1m for a commit\. Time in which .+ is not included\.\nNothing moves\.$/)
 })
 
 test('a stuck group is reported within 180 s, even if the timeout is longer', () => {
   const { error } = simulateWait(() => ({ ringId: '1.4' }), 300_000)
 
   // A timeout is capped at 90 % of the overall limit of 180 s.
-  match(error.message, /^Waited 162 s for a commit\. Time in which .+ is not included\.\n/)
+  match(error.message, /^Waited 2m 42s for a commit\. Time in which .+ is not included\.\n/)
 })
 
 test('a stuck group is reported later if the host was busy for half of the time', () => {
@@ -73,7 +73,7 @@ test('a busy host is not a violation, and the error says how long it was busy', 
 
     is(afterS, 180)
     instance(error, NotJudged)
-    match(error.message, /^Liveness was not judged: the host was busy for 162 s of the 180 s spent/)
+    match(error.message, /^Liveness was not judged: the host was busy for 2m 42s of the 3m spent/)
   }
 })
 

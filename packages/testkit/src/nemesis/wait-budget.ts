@@ -3,6 +3,7 @@
 // The host counts as busy while one of the test's processes is waiting for a CPU.
 
 import { readFileSync } from 'node:fs'
+import { formatRoughDuration } from '@quorate/core/internal/simulation'
 import { type Wait, waitFor } from '../cluster/wait.ts'
 
 /** A sample of the conditions that determine whether the cluster can work. */
@@ -85,7 +86,7 @@ export class WaitBudget {
 
     if (this.#chargedMs >= timeoutMs) {
       throw new Error(
-        `Waited ${formatSeconds(timeoutMs)} for ${what}. ` +
+        `Waited ${formatRoughDuration(timeoutMs)} for ${what}. ` +
           `Time in which the cluster could not work is not included.\n${seen()}`,
       )
     }
@@ -95,10 +96,10 @@ export class WaitBudget {
     if (this.#totalMs < overallTimeoutMs) return
 
     const { what, seen } = this.#wait
-    const total = formatSeconds(this.#totalMs)
+    const total = formatRoughDuration(this.#totalMs)
 
     if (this.#busyMs > busyFraction * this.#totalMs) {
-      const busy = formatSeconds(this.#busyMs)
+      const busy = formatRoughDuration(this.#busyMs)
       throw new NotJudged(
         `Liveness was not judged: the host was busy for ${busy} of the ${total} spent waiting for ${what}.`,
       )
@@ -164,8 +165,4 @@ export function readCpuWaits(pids: readonly (number | undefined)[]): Map<number,
     }
   }
   return waits
-}
-
-function formatSeconds(ms: number): string {
-  return `${Math.round(ms / 1000)} s`
 }

@@ -3,11 +3,10 @@
 // the fields agree with each other.
 
 import type { JobSpec } from '@quorate/client'
-import { durationForm, parseDuration, parseSize } from '@quorate/client/base'
+import { durationForm, formatDuration, parseDuration, parseSize } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import { lockName } from '@quorate/locks/internal/names'
 import { z } from 'zod'
-import { formatElapsed } from './elapsed.ts'
 
 const dayMs = 86_400_000
 const mebibyte = 2 ** 20
@@ -377,7 +376,7 @@ function* findTimingProblems(spec: JobFields): Iterable<string> {
   if (intervalsMs.length === 0) return
 
   const shortestMs = Math.min(...intervalsMs)
-  const interval = `the time between two runs (${formatElapsed(shortestMs)})`
+  const interval = `the time between two runs (${formatDuration(shortestMs)})`
 
   if (delay !== undefined && overlap !== 'allow' && parseDuration(delay) > shortestMs) {
     yield `'delay' must not be longer than ${interval}, or runs would be skipped (got ${delay})`

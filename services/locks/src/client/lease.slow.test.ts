@@ -123,8 +123,8 @@ test('a session follows the default TTL, never has its lease shortened, and warn
     await client.openSession(options)
   }
   is(warnings.length, 2)
-  match(warnings[0] as string, /ttl of 20 s, the death of any host .* about 8 s .* 27 s/)
-  match(warnings[1] as string, 'a grace of 10 s')
+  match(warnings[0] as string, /ttl of 20s, the death of any host .* about 8s .* 27s/)
+  match(warnings[1] as string, 'a grace of 10s')
   is((await nodes.submit('openSession', { ttlMs: 20_000 })).body.warning, warnings[0])
 
   await client.close()

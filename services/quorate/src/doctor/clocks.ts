@@ -1,6 +1,7 @@
 // Checks that this host's clock is synchronized by NTP, and that it agrees with the group's time.
 
 import type { Status } from '@quorate/client'
+import { formatRoughDuration } from '@quorate/client/base'
 import { failed, ok, skipped, type Verdict, warning } from './findings.ts'
 import { failureReason, runTool } from './tools.ts'
 
@@ -57,5 +58,5 @@ export function checkGroupClock(
   if (agreesWithNode) return ok("The clock is within a minute of the group's time")
 
   const direction = sentAtMs > timeMs ? 'ahead of' : 'behind'
-  return failed(`The clock is ${Math.round(skewMs / 1000)} s ${direction} that of node ${node}`, skewHint)
+  return failed(`The clock is ${formatRoughDuration(skewMs)} ${direction} that of node ${node}`, skewHint)
 }

@@ -3,6 +3,7 @@
 // Most checks depend on a probe, a harmless query that shows whether the daemon responds and whether it
 // admits the calling user. They are skipped if the probe fails.
 
+import { formatDuration } from '@quorate/client/base'
 import { corosyncServices, findDaemon, ListenerError } from '@quorate/corosync-ffi'
 import {
   attachHint,
@@ -126,7 +127,7 @@ function explainFailedProbe(probe: ToolRun): Verdict {
 
   if (probe.outcome === 'hung') {
     return failed(
-      `Corosync runs, but has not responded in ${checkTimeoutMs / 1000} s`,
+      `Corosync runs, but has not responded in ${formatDuration(checkTimeoutMs)}`,
       `Check the load of this host, and ${seeJournal}. If this lasts, ${hungCorosyncHint}`,
     )
   }

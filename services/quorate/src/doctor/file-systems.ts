@@ -4,6 +4,7 @@
 import { constants, type StatsFs } from 'node:fs'
 import { open, readdir, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { formatDuration } from '@quorate/client/base'
 import { formatBytes } from '@quorate/client/internal'
 import { checkTimeoutMs, failed, ok, runAsRootHint, skipped, type Verdict, warning } from './findings.ts'
 
@@ -113,7 +114,7 @@ function isRunning(pid: number): boolean {
  */
 export async function checkDisk(dataDirectory: string): Promise<Verdict> {
   const hung = failed(
-    `The disk of ${dataDirectory} has not responded in ${checkTimeoutMs / 1000} s`,
+    `The disk of ${dataDirectory} has not responded in ${formatDuration(checkTimeoutMs)}`,
     'Check the disk, and see the kernel log',
   )
 

@@ -4,6 +4,7 @@
 // use Corosync's command-line tools instead, which can be killed after a timeout.
 
 import { execFile } from 'node:child_process'
+import { formatDuration } from '@quorate/client/base'
 import { checkTimeoutMs } from './findings.ts'
 
 export interface ToolRun {
@@ -44,7 +45,7 @@ export function runTool(tool: string, args: readonly string[], options: ToolOpti
       } else if (error.code === 'ENOENT') {
         resolve({ outcome: 'missing', output: `${tool} is not installed` })
       } else if (error.killed) {
-        resolve({ outcome: 'hung', output: `${tool} has not finished in ${checkTimeoutMs / 1000} s` })
+        resolve({ outcome: 'hung', output: `${tool} has not finished in ${formatDuration(checkTimeoutMs)}` })
       } else {
         resolve({ outcome: 'failed', output: output || error.message.trim() })
       }

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { formatRunTable } from './output.ts'
 
-test('the duration of a run is rounded down', () => {
+test('the duration of a run is rounded', () => {
   const formatDuration = (endedMs: number): string | undefined => {
     const times = { dueMs: 0, startedMs: 0, endedMs, nextAttemptMs: null, untilMs: null }
     const run = { id: 1, job: 'a', status: 'succeeded', attempt: 1, message: '', ...times }
@@ -15,10 +15,10 @@ test('the duration of a run is rounded down', () => {
   }
 
   equal([1_250, 59_999, 60_000, 3_599_999, 7_260_000].map(formatDuration), [
-    '1.2s',
-    '59.9s',
-    '1m 0s',
-    '59m 59s',
+    '1.3s',
+    '1m',
+    '1m',
+    '1h',
     '2h 1m',
   ])
 })

@@ -1,7 +1,7 @@
 // Formats jobs and their runs for the terminal.
 
 import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
-import { formatElapsed } from '@quorate/jobs/internal/spec'
+import { formatRoughDuration } from '@quorate/client/base'
 import { type Io, plain, table } from '@quorate/server/internal/command-line'
 import { abbreviate, formatTimestamp } from '../text.ts'
 import { formatJobFile, toFileJob } from './yaml.ts'
@@ -113,7 +113,7 @@ export function formatRunTable(runs: readonly RunInfo[]): string {
 
 function formatRunDuration({ startedMs, endedMs }: RunInfo): string {
   if (startedMs === null || endedMs === null) return placeholder
-  return formatElapsed(endedMs - startedMs)
+  return formatRoughDuration(endedMs - startedMs)
 }
 
 /** Explains why a run is waiting, did not start, or failed. */

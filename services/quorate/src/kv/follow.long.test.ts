@@ -87,7 +87,7 @@ test('a command that fails or hangs is reported, and is retried without waiting 
   running.interrupt()
 
   is(await running.code, sigintExitCode)
-  match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6 s/s)
+  match(running.problems.join('\n'), /exit code 3.*Waiting for the command.*killed after 6s/s)
 })
 
 test('an edited or deleted file is repaired even though no key changed, and the command runs', async ({

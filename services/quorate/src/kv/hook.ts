@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { addAbortListener, once } from 'node:events'
+import { formatDuration } from '@quorate/client/base'
 import type { Io } from '@quorate/server/internal/command-line'
 import { announceWait } from '@quorate/server/internal/commands'
 
@@ -38,7 +39,9 @@ export class Hook {
 
     const nextDelayMs = this.#retryDelayMs === null ? firstRetryDelayMs : 2 * this.#retryDelayMs
     this.#retryDelayMs = Math.min(nextDelayMs, retryDelayMsMax)
-    this.#io.problem(`The command has failed (${failure}). It runs again in ${this.#retryDelayMs / 1000} s`)
+    this.#io.problem(
+      `The command has failed (${failure}). It runs again in ${formatDuration(this.#retryDelayMs)}`,
+    )
     return false
   }
 
@@ -58,7 +61,7 @@ export class Hook {
     const [exitCode, exitSignal] = await once(child, 'exit', { signal }).finally(() => clearTimeout(timer))
 
     if (exitCode === 0) return null
-    if (wasKilledByTimeout) return `killed after ${this.#timeoutMs / 1000} s: see --exec-timeout`
+    if (wasKilledByTimeout) return `killed after ${formatDuration(this.#timeoutMs)}: see --exec-timeout`
     return exitSignal ?? `exit code ${exitCode}`
   }
 

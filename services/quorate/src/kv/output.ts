@@ -29,5 +29,5 @@ export function describeValue({ value, encoding }: Pick<KeyContent, 'value' | 'e
   if (encoding === undefined) return abbreviate(value)
 
   const bytes = Buffer.byteLength(value, encoding)
-  return `(${bytes.toLocaleString('en')} bytes of binary data)`
+  return `(${bytes.toLocaleString('en')} ${bytes === 1 ? 'byte' : 'bytes'} of binary data)`
 }

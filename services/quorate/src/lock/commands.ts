@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
+import { formatDuration } from '@quorate/client/base'
 import { type Command, type Io, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
 import { readNodeOptions } from '@quorate/server/internal/command-line/nodes'
 import { duration, durationUpTo } from '@quorate/server/internal/commands'
@@ -84,7 +85,7 @@ function addRunCommand(parent: Command, io: Io): void {
       const { timeout: waitMs, ttl: ttlMs, grace: graceMs, passToken = false } = options
       if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs) {
         throw new UsageError(
-          `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
+          `--grace must be shorter than --ttl (got ${formatDuration(graceMs)} and ${formatDuration(ttlMs)}).`,
         )
       }
 

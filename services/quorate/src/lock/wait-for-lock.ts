@@ -2,7 +2,7 @@
 // survives outages, because scripts rarely retry a failed command.
 
 import { type Lock, type LockClient, type LockSession, ServiceError, type Want } from '@quorate/client'
-import { pause } from '@quorate/client/base'
+import { formatDuration, pause } from '@quorate/client/base'
 import type { Io } from '@quorate/server/internal/command-line'
 import { announceWait } from '@quorate/server/internal/commands'
 import { hasErrorCode } from '../errors.ts'
@@ -64,7 +64,7 @@ export async function waitForLock(
       if (hasErrorCode(error, 'timeout')) {
         if (isNested) throw deadlockError(name, error)
 
-        const message = `The lock '${name}' could not be acquired within ${waitMs / 1000} s`
+        const message = `The lock '${name}' could not be acquired within ${formatDuration(waitMs)}`
         throw new ServiceError('timeout', await appendHolders(message, client, name), { cause: error })
       }
 

@@ -2,6 +2,7 @@
 // no error. While the replica is idle, the watch also probes the storage with empty writes, which give it a
 // chance to check that its disk still works.
 
+import { formatRoughDuration } from '@quorate/util'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { LoopStorage } from '../loop/loop-storage.ts'
 import type { SilentDisk } from './warnings.ts'
@@ -113,9 +114,8 @@ export class DiskWatch {
 }
 
 function silentDiskWarning(forMs: number): SilentDisk {
-  const seconds = Math.round(forMs / 1000)
   const text =
-    `This replica's disk has not completed a write for ${seconds} s. ` +
+    `This replica's disk has not completed a write for ${formatRoughDuration(forMs)}. ` +
     'Entries wait in RAM, and this replica does not count towards a majority. ' +
     'Check the disk, its controller, its connection and the kernel log'
 

@@ -7,7 +7,7 @@ import { status } from '../../group/group.ts'
 import { useWatch } from '../../group/hooks.ts'
 import { ErrorMessage, SearchField } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
-import { formatClock, formatElapsed, formatExactTime } from '../../shared/format.ts'
+import { formatClock, formatExactTime, formatRoughDuration } from '../../shared/format.ts'
 import { SubjectLinks } from '../../shared/problems.tsx'
 import { describeEvent, findEventSubjects } from '../../shared/subjects.ts'
 
@@ -90,7 +90,7 @@ function EventItem({ event, gapMs }: EventItemProps): JSX.Element {
           {describeEvent(event)}
           <SubjectLinks subjects={findEventSubjects(event, status.value?.node ?? 0)} />
         </span>
-        {gapMs > notableGapMs && <p class="hint">{`${formatElapsed(gapMs)} earlier:`}</p>}
+        {gapMs > notableGapMs && <p class="hint">{`${formatRoughDuration(gapMs)} earlier:`}</p>}
       </div>
     </li>
   )

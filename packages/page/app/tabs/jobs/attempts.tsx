@@ -10,7 +10,7 @@ import { now } from '../../group/group.ts'
 import { useWatch } from '../../group/hooks.ts'
 import { SearchField } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
-import { formatElapsed, formatNumber } from '../../shared/format.ts'
+import { formatNumber, formatRoughDuration } from '../../shared/format.ts'
 import { AbsoluteTime } from '../../shared/times.tsx'
 import { statusLabels } from './job-words.ts'
 import { type Piece, splitOutput } from './terminal-text.ts'
@@ -117,7 +117,7 @@ function Attempt({
         <b>Attempt {attempt}</b>
         <span class="result">{statusLabels[status]}</span>
         {node !== null && <span>node {node}</span>}
-        <span>{formatElapsed((endedMs ?? now.value) - startedMs)}</span>
+        <span>{formatRoughDuration((endedMs ?? now.value) - startedMs)}</span>
         {search !== '' && (
           <span class="tag">{matchCount === 0 ? 'not found' : `${formatNumber(matchCount)} found`}</span>
         )}

@@ -7,7 +7,7 @@ import { isRestricted, mayUse, now } from '../../group/group.ts'
 import { useCommand, useQuery } from '../../group/hooks.ts'
 import { linkInTab, linkTo, linkToSubject, navigate } from '../../shared/address.ts'
 import { ConfirmDialog, ErrorMessage, RoleButton } from '../../shared/components.tsx'
-import { formatDayAndTime, formatElapsed, formatFull } from '../../shared/format.ts'
+import { formatDayAndTime, formatFull, formatRoughDuration } from '../../shared/format.ts'
 import { RelativeTime } from '../../shared/times.tsx'
 import { EditJob } from './job-form.tsx'
 import { DueTimes } from './job-tools.tsx'
@@ -283,7 +283,7 @@ function DurationBars({ runs, selected }: DurationBarsProps): JSX.Element | null
             class={run.status}
             href={linkInTab(run.job, run.id)}
             aria-current={`${run.id}` === selected ? 'true' : undefined}
-            title={`${formatDayAndTime(run.dueMs, now.value)}: ${run.status}, ${formatElapsed(durationMs)}`}
+            title={`${formatDayAndTime(run.dueMs, now.value)}: ${run.status}, ${formatRoughDuration(durationMs)}`}
             style={{ '--length': durationMs / longestMs }}
           >
             Run {run.id}

@@ -6,8 +6,8 @@ import { describePlacement, describeRules, describeSchedule, nextTimes } from '.
 const schedules: readonly (readonly [JobSpec, string])[] = [
   [{ cron: '0 2 * * *', timeZone: 'Europe/Berlin' }, 'Every day at 02:00, Europe/Berlin'],
   [{ cron: '30 8 * * MON-FRI' }, 'At 08:30, Monday through Friday, UTC'],
-  [{ every: '1h' }, 'Every hour'],
-  [{ every: '1h 30m' }, 'Every 90 minutes'],
+  [{ every: '1h' }, 'Every 1h'],
+  [{ every: '1h 30m' }, 'Every 1h 30m'],
   [{ after: 'backup' }, 'After backup has succeeded'],
   [{ after: '*', on: 'broken' }, 'After any job has started to fail'],
   [{}, 'Only by hand'],

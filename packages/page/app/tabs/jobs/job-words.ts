@@ -3,7 +3,7 @@
 import type { JobSpec, RunStatus } from '@quorate/client'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import cronstrue from 'cronstrue'
-import { formatDuration, formatInterval, toMilliseconds } from '../../shared/format.ts'
+import { formatDuration, toMilliseconds } from '../../shared/format.ts'
 
 export const statusLabels: Readonly<Record<RunStatus, string>> = {
   waiting: 'waiting',
@@ -36,7 +36,7 @@ export function describeSchedule({
   on = 'success',
 }: JobSpec): string {
   if (cron !== undefined) return `${describeCron(cron)}, ${timeZone}`
-  if (every !== undefined) return `Every ${formatInterval(toMilliseconds(every))}`
+  if (every !== undefined) return `Every ${describeDuration(every)}`
   if (at !== undefined) return 'Once'
   if (after === undefined) return 'Only by hand'
 

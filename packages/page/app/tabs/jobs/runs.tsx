@@ -7,7 +7,7 @@ import { useCommand, useQuery } from '../../group/hooks.ts'
 import { linkInTab, linkTo, navigate, route } from '../../shared/address.ts'
 import { EmptyState, ErrorMessage, RoleButton, TwoClickButton } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
-import { formatElapsed, formatNumber } from '../../shared/format.ts'
+import { formatNumber, formatRoughDuration } from '../../shared/format.ts'
 import { PagedRows } from '../../shared/paged-rows.tsx'
 import { AbsoluteTime, RelativeTime } from '../../shared/times.tsx'
 import { Attempts } from './attempts.tsx'
@@ -45,7 +45,7 @@ export function RunRow({ run, job }: { readonly run: RunInfo; readonly job?: str
         </span>
       )}
       <AbsoluteTime ms={dueMs} />
-      <span>{durationMs === null ? statusLabels[status] : formatElapsed(durationMs)}</span>
+      <span>{durationMs === null ? statusLabels[status] : formatRoughDuration(durationMs)}</span>
       <span>{node !== null && `node ${node}`}</span>
       <span class="value" title={message}>
         {remarks.join(', ')}

@@ -13,7 +13,7 @@ import {
   dayMs,
   formatClock,
   formatDayAndTime,
-  formatElapsed,
+  formatRoughDuration,
   formatShortClock,
   hourMs,
   minuteMs,
@@ -197,7 +197,7 @@ function RunBar({ run, timeWindow }: RunBarProps): JSX.Element {
       class={status}
       href={linkTo('timeline', job, id)}
       aria-current={route.value[2] === `${id}` ? 'true' : undefined}
-      title={`${status}, ${formatClock(fromMs)}, ${formatElapsed(untilMs - fromMs)}`}
+      title={`${status}, ${formatClock(fromMs)}, ${formatRoughDuration(untilMs - fromMs)}`}
       style={{ left: toOffset(fromMs, timeWindow), right: `calc(100% - ${toOffset(untilMs, timeWindow)})` }}
       // Otherwise, the click would also select the lane's job.
       onClick={(event) => event.stopPropagation()}

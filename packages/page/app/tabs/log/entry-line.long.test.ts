@@ -30,7 +30,7 @@ test('keys and values appear as text, and binary values in hex', () => {
   const key = Buffer.from('größe').toString('latin1')
   is(
     format('store', 'put', { key, value: toBytes('a\nb'), ttlMs: 5_000, caller }),
-    'put größe = a b for 5 s by ann',
+    'put größe = a b for 5s by ann',
   )
 
   const success = [

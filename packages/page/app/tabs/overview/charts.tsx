@@ -9,8 +9,8 @@ import { isPageVisible, nodes, status } from '../../group/group.ts'
 import { useQuery } from '../../group/hooks.ts'
 import {
   formatClock,
-  formatLatency,
   formatNumber,
+  formatRoughDuration,
   formatShortClock,
   minuteMs,
   secondMs,
@@ -31,7 +31,7 @@ export function Charts(): JSX.Element {
   return (
     <>
       <Chart title="Commits" samples={samples} lines={commitLines} format={formatNumber} />
-      <Chart title="Latency" samples={samples} lines={latencyLines} format={formatLatency} />
+      <Chart title="Latency" samples={samples} lines={latencyLines} format={formatRoughDuration} />
     </>
   )
 }

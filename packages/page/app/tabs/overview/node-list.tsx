@@ -7,7 +7,7 @@ import { isRestricted, status } from '../../group/group.ts'
 import { useCommand } from '../../group/hooks.ts'
 import { route } from '../../shared/address.ts'
 import { ConfirmDialog, ErrorMessage, RoleButton } from '../../shared/components.tsx'
-import { formatBytes, formatLatency, formatNumber, secondMs } from '../../shared/format.ts'
+import { formatBytes, formatNumber, formatRoughDuration } from '../../shared/format.ts'
 import { ElapsedTime } from '../../shared/times.tsx'
 
 /** The indexes of the oldest and the newest log entry. */
@@ -47,12 +47,12 @@ const dataColumns: readonly Column[] = [
   {
     name: 'p50',
     meaning: 'Half of the commands submitted at the node took at most this long',
-    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatLatency(latencyMs.p50)),
+    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatRoughDuration(latencyMs.p50)),
   },
   {
     name: 'p99',
     meaning: '99 of 100 commands submitted at the node took at most this long',
-    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatLatency(latencyMs.p99)),
+    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatRoughDuration(latencyMs.p99)),
   },
   {
     name: 'Open',
@@ -124,7 +124,7 @@ function renderState({ state, heardMs }: NodeReport): JSX.Element {
   return (
     <span class={`state ${state}`}>
       {isUnknown ? 'unknown' : stateLabels[state]}
-      {showsSilence && heardMs !== null && ` for ${Math.round(heardMs / secondMs)} s`}
+      {showsSilence && heardMs !== null && ` for ${formatRoughDuration(heardMs)}`}
     </span>
   )
 }

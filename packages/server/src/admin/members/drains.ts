@@ -2,6 +2,7 @@
 // notice with the operations in this file, and a node drains itself before it stops (`drainBeforeStop`).
 
 import type { DrainResponse } from '@quorate/client'
+import { formatDuration } from '@quorate/client/base'
 import { QuorateError, type Replica } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
@@ -141,5 +142,5 @@ function explainEarlyStop({ timeoutMs, hurry }: StopOptions): string {
   if (hurry?.aborted) return phrase({ cli: 'a second signal has arrived', code: 'its drain was cancelled' })
 
   const timeoutName = phrase({ cli: '--drain-timeout', code: 'the deadline of its drain' })
-  return `${timeoutName} is ${timeoutMs / 1000} s`
+  return `${timeoutName} is ${formatDuration(timeoutMs)}`
 }

@@ -4,9 +4,10 @@
 // over time, from samples taken once a second.
 
 import type { NodeReport, Problem } from '@quorate/client'
+import { formatRoughDuration } from '@quorate/client/base'
 import type { ReplicaStatus } from '@quorate/core'
 import { explainObstacle, explainOutage, type Finding, findUnreadable } from './operator-messages.ts'
-import { formatSeconds, lagMsMax } from './standing.ts'
+import { lagMsMax } from './standing.ts'
 
 /** A disk is slow if a write takes at least this long. */
 const slowWriteMs = 500
@@ -34,7 +35,7 @@ function* findCriticalProblems(status: ReplicaStatus): Iterable<Finding> {
   if (ended === null && stored !== null && stored.waitingMs > lagMsMax) {
     yield {
       code: 'slow-disk',
-      message: `A write has waited for the disk for ${formatSeconds(stored.waitingMs)}`,
+      message: `A write has waited for the disk for ${formatRoughDuration(stored.waitingMs)}`,
       hint: slowDiskHint,
     }
   }

@@ -115,7 +115,7 @@ test('a non-critical problem is counted, and does not hide a critical problem', 
 test('while Corosync delivers nothing, no node is blamed', () => {
   const { code, message } = summarizeGroup([{}, { state: 'silent' }, { state: 'silent' }], 4_000)
   is(code, 'ring-stalled')
-  match(message, /nothing for 4 s.* up to 8 s/)
+  match(message, /nothing for 4s.* up to 8s/)
 })
 
 test('a stall names the unreachable ring members', () => {
@@ -171,8 +171,8 @@ test('a group reports its worst problem, and where it is', () => {
 test('the fix for a silent voter depends on whether Corosync runs on its node', () => {
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
 
-  match(summarizeGroup([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
-  match(summarizeGroup([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)
+  match(summarizeGroup([{}, silent]).message, /^Node 2 has not reported for 12s\. Corosync runs there/)
+  match(summarizeGroup([{}, {}, silent]).message, /^Node 3 has not reported for 12s\. Start the node/)
   match(summarizeGroup([{}, {}, { ...silent, heardMs: null }]).message, /^Node 3 has not reported yet/)
   equal(summarizeGroup([{}, {}, { ...silent, role: 'learner' }]), {
     ok: true,

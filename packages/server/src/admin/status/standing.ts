@@ -9,6 +9,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
+import { formatRoughDuration } from '@quorate/client/base'
 import { formatExplanation } from '@quorate/client/internal'
 import { cliName } from '../../service/cli-name.ts'
 import { mtuHint } from './links.ts'
@@ -136,11 +137,6 @@ export function summarize(problems: readonly Problem[], nodes: readonly NodeRepo
   return { ok: true, code: 'ok', message }
 }
 
-/** Formats a duration in whole seconds, but never as `0 s`. */
-export function formatSeconds(durationMs: number): string {
-  return `${Math.max(1, Math.round(durationMs / 1000))} s`
-}
-
 function findOwnReport(group: Group): NodeReport | undefined {
   return group.nodes.find(({ node }) => node === group.node)
 }
@@ -154,12 +150,12 @@ function describeStall(
   { quietMs, failureDetectionMs, unreachable }: Observations,
   ringMembers: readonly number[],
 ): Problem {
-  let message = `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off`
+  let message = `Corosync has delivered nothing for ${formatRoughDuration(quietMs)}, so a host has probably died or was cut off`
   const suspects = unreachable.filter((node) => ringMembers.includes(node))
   if (suspects.length > 0) message += `: there is no link to ${nameNodes(suspects)}`
 
   let hint = 'Wait until Corosync has excluded the host'
-  if (failureDetectionMs !== 0) hint += `, which takes up to ${formatSeconds(failureDetectionMs)}`
+  if (failureDetectionMs !== 0) hint += `, which takes up to ${formatRoughDuration(failureDetectionMs)}`
   hint += `. If this lasts, run "${cliName()} status" on each host. ${mtuHint}`
 
   return criticalForGroup({ code: 'ring-stalled', message, hint })
@@ -169,7 +165,7 @@ function describeSilence({ node, heardMs }: NodeReport, ringMembers: readonly nu
   const message =
     heardMs === null
       ? `Node ${node} has not reported yet`
-      : `Node ${node} has not reported for ${formatSeconds(heardMs)}`
+      : `Node ${node} has not reported for ${formatRoughDuration(heardMs)}`
 
   const hint = ringMembers.includes(node)
     ? 'Corosync runs there, so start or restart the service'
@@ -181,7 +177,7 @@ function describeSilence({ node, heardMs }: NodeReport, ringMembers: readonly nu
 function describeLag({ node }: NodeReport): Problem {
   return {
     code: 'lagging',
-    message: `Node ${node} lags by more than ${formatSeconds(lagMsMax)}`,
+    message: `Node ${node} lags by more than ${formatRoughDuration(lagMsMax)}`,
     hint: `Check its CPU and its network. ${mtuHint}`,
     node,
     isCritical: true,

@@ -5,6 +5,7 @@
 // keeps failing cannot crowd out a membership change.
 
 import type { GroupEvent, Identity } from '@quorate/client'
+import { formatDuration } from '@quorate/client/base'
 import type { Log } from '../../overload/log-limits.ts'
 import type { WatchCall } from '../../service/call.ts'
 import type { Feed } from '../../service/operation.ts'
@@ -95,7 +96,7 @@ export class Timeline {
       const omitted = count - rateLimit.eventsMax
       if (omitted <= 0) continue
 
-      const message = `${omitted} more events of the kind ${kind} in the last ${rateLimit.windowMs / 1000} s are left out`
+      const message = `${omitted} more events of the kind ${kind} in the last ${formatDuration(rateLimit.windowMs)} are left out`
       this.#append({ kind, level: 'warn', message, facts: { omitted } })
     }
 

@@ -1,6 +1,7 @@
 // Reports when the machine's timers do not fire on time, either because they are running late or because a
 // resource limit has postponed them.
 
+import { formatRoughDuration } from '@quorate/client/base'
 import type { ReplicaStatus } from '@quorate/core'
 import type { FindProblems } from '../../service/reports.ts'
 
@@ -30,7 +31,7 @@ export function createTimerCheck(replica: {
     if (lateSinceMs !== null && nowMs - lateSinceMs >= gracePeriodMs) {
       yield {
         code: 'timers-late',
-        message: `Timers run ${Math.round(lateMs / 1000)} s late, which delays schedules and the expiry of leases`,
+        message: `Timers run ${formatRoughDuration(lateMs)} late, which delays schedules and the expiry of leases`,
         hint: 'Delete frequent jobs or timers, or let them run less often',
       }
     }

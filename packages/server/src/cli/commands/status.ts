@@ -3,6 +3,7 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import type { Nodes } from '@quorate/client/base'
+import { formatRoughDuration } from '@quorate/client/base'
 import { askMajority, connectAdmin } from '@quorate/client/internal'
 import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
@@ -107,7 +108,7 @@ export function formatNodeState(
   // From outside the majority, a dead node looks the same as one that is carrying on without us.
   if (state === 'silent' && !quorum) return 'unknown'
 
-  const label = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
+  const label = state === 'silent' && heardMs !== null ? `silent for ${formatRoughDuration(heardMs)}` : state
   if (drain === null) return label
 
   const hasWorkLeft = drain.effects.length > 0 || drain.isLeading
