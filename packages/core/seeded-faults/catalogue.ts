@@ -9,6 +9,7 @@ import type { FaultyRule, SourceEdit } from './faulty-rule.ts'
 import { faultsInHalt } from './halt.ts'
 import { faultsInLoop } from './loop.ts'
 import { faultsInRecoveredRecord, faultsInRecovery } from './recovery.ts'
+import { faultsInRollback } from './rollback.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
 import { faultsInViews } from './views.ts'
@@ -17,6 +18,7 @@ import { faultsInVoters } from './voters.ts'
 const catalogue = {
   ...faultsInRounds,
   ...faultsInVoters,
+  ...faultsInRollback,
   ...faultsInRecovery,
   ...faultsInRecoveredRecord,
   ...faultsInEpochs,

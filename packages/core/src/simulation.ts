@@ -26,9 +26,11 @@ export type { Input } from './protocol/input.ts'
 export type { Log } from './protocol/log.ts'
 export { buildRecoveredRecord } from './protocol/new-group.ts'
 export type { Notice, Output } from './protocol/output.ts'
+export { hasForgotten } from './protocol/round/rollback.ts'
 export { findConflict } from './protocol/round/strangers.ts'
 export { awaitsVote, classifyHandOver } from './protocol/round/votequorum.ts'
 export type { State } from './protocol/state.ts'
+export type { SeenAck } from './wire/messages.ts'
 
 // Ballots, log entries, voters and identities
 

@@ -179,6 +179,13 @@ export class DiskImage {
     return { owner, record, snapshot, start, entries: [...entries] }
   }
 
+  /** Returns an independent image with the same content, as a snapshot of the disk would. */
+  copy(): DiskImage {
+    const copy = new DiskImage()
+    copy.#content = { ...this.#content, entries: [...this.#content.entries] }
+    return copy
+  }
+
   /** Deletes an incomplete snapshot, as a restart does. */
   dropChunks(): void {
     this.#chunks = []

@@ -12,10 +12,13 @@ export interface Codec<T, Raw = unknown> {
 
   /** Returns `undefined` if `raw` is not a valid value. */
   decode(raw: unknown): T | undefined
+
+  /** Set by `added`. */
+  readonly isAdded?: true
 }
 
 /** One codec per field. The order of the keys is the order on the wire. */
-export type Fields<T> = { readonly [K in keyof T]: Codec<T[K]> }
+export type Fields<T> = { readonly [K in keyof T]-?: Codec<T[K]> }
 
 /** An integer from `min` to `max`, inclusive. */
 export function integer<T extends number = number>(
@@ -114,11 +117,18 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   return createStruct(fields, { allowsExtraFields: false })
 }
 
+/** A field at the end of a `growingStruct`, which earlier versions do not write. */
+export function added<T>(codec: Codec<T>): Codec<T | undefined> {
+  return {
+    encode: (value) => (value === undefined ? undefined : codec.encode(value)),
+    decode: codec.decode,
+    isAdded: true,
+  }
+}
+
 /**
- * Like `struct`, but ignores extra fields at the end, which a later version may have added.
- *
- * Missing fields are still rejected. Before you add a field, teach `createStruct` to substitute a default for
- * it, because earlier versions will not write it.
+ * Like `struct`, but ignores extra fields at the end, which a later version may have added. Only fields that
+ * are marked as `added` may be missing.
  */
 export function growingStruct<T extends object>(fields: Fields<T>): Codec<T> {
   return createStruct(fields, { allowsExtraFields: true })
@@ -130,15 +140,20 @@ function createStruct<T extends object>(
 ): Codec<T> {
   const keys = Object.keys(fields) as (keyof T)[]
   const codecs: readonly Codec<T[keyof T]>[] = Object.values(fields)
+  const requiredCount = codecs.filter(({ isAdded }) => !isAdded).length
 
   return {
-    encode: (value) => codecs.map((codec, i) => codec.encode(value[keys[i] as keyof T])),
+    encode(value) {
+      const raw = codecs.map((codec, i) => codec.encode(value[keys[i] as keyof T]))
+      while (raw.length > requiredCount && raw.at(-1) === undefined) raw.pop()
+      return raw
+    },
     decode(raw) {
-      if (!Array.isArray(raw) || raw.length < codecs.length) return undefined
+      if (!Array.isArray(raw) || raw.length < requiredCount) return undefined
       if (raw.length > codecs.length && !allowsExtraFields) return undefined
 
       const object: Partial<T> = {}
-      for (let i = 0; i < codecs.length; i++) {
+      for (let i = 0; i < codecs.length && i < raw.length; i++) {
         const value = codecs[i]?.decode(raw[i])
         if (value === undefined) return undefined
         object[keys[i] as keyof T] = value

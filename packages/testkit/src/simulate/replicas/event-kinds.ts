@@ -74,6 +74,10 @@ export const replicaEventKinds = [
   'halt: read rejected',
   'halt ended',
 
+  // Disks that go back in time
+  'disk rolled back',
+  'rolled-back voter named, and not counted',
+
   // Commands
   'command passed over',
   'command withdrawn',

@@ -11,6 +11,7 @@ import type { SubmitResult } from './open-requests.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import { RemoteClients } from './remote-clients.ts'
 import type { Replica } from './replica.ts'
+import { RollbackPhase } from './rollback-phase.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
 import { setApplyingNode } from './skew.ts'
 import { type MachineEvent, testMachine, type WriteResult } from './test-machine.ts'
@@ -29,11 +30,18 @@ const timerOneIn = 6
 // How many runs include each optional part of the workload.
 const timePhaseOneIn = 2
 const haltPhaseOneIn = 4
+const rollbackPhaseOneIn = 4
 const upgradeHoldOneIn = 2
 const remoteClientsOneIn = 3
 
 /** Mixed into the seed, so that each optional part gets its own sequence of random numbers. */
-const salts = { timePhase: 0x71e3, haltPhase: 0x4a17, upgradeHold: 0x401d, remoteClients: 0x1012 }
+const salts = {
+  timePhase: 0x71e3,
+  haltPhase: 0x4a17,
+  rollbackPhase: 0x2011,
+  upgradeHold: 0x401d,
+  remoteClients: 0x1012,
+}
 
 /** Plays one run of the protocol. The same options produce the same run, on every version of Node. */
 export function playProtocol(options: ProtocolRunOptions): Played {
@@ -75,6 +83,7 @@ export class TestWorkload implements Workload {
 
   readonly #timePhase: TimePhase | null = null
   readonly #haltPhase: HaltPhase | null = null
+  readonly #rollbackPhase: RollbackPhase | null = null
   readonly #holdingOperator: HoldingOperator | null = null
   readonly #remoteClients: RemoteClients | null = null
 
@@ -88,6 +97,10 @@ export class TestWorkload implements Workload {
     // The remainder differs from that of the time phase, which can leave a node with a faulty clock.
     if (seed % haltPhaseOneIn === 1) {
       this.#haltPhase = new HaltPhase(group, new Random(mixSeeds(seed, salts.haltPhase)))
+    }
+
+    if (group.setting.disks && seed % rollbackPhaseOneIn === 3) {
+      this.#rollbackPhase = new RollbackPhase(group, new Random(mixSeeds(seed, salts.rollbackPhase)))
     }
 
     const holdRandom = new Random(mixSeeds(seed, salts.upgradeHold))
@@ -116,6 +129,7 @@ export class TestWorkload implements Workload {
     if (!replica.isStarted) return
 
     this.#holdingOperator?.act(replica)
+    this.#rollbackPhase?.act(replica)
 
     const requestCount = 1 + random.below(requestsPerTurnMax)
     for (let count = 0; count < requestCount; count++) this.#makeRandomRequest(replica, random)
@@ -150,7 +164,7 @@ export class TestWorkload implements Workload {
     const areClientsDone = this.#remoteClients?.finish() ?? true
     if (!areClientsDone) return false
 
-    return this.#haltPhase?.advance() ?? true
+    return (this.#haltPhase ?? this.#rollbackPhase)?.advance() ?? true
   }
 
   onEvents(replica: Replica, index: Index, events: readonly unknown[]): void {

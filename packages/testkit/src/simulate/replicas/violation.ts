@@ -5,6 +5,7 @@
  * The violated rule:
  *
  * - `I1` to `I13`: an invariant of docs/protocol/invariants.md.
+ * - `R2.3`: a healthy voter looks as if its disk had gone back in time.
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
  * - `R13.9`: a replica that knows that the states differ has gone on serving clients or firing timers.
@@ -16,6 +17,7 @@
  */
 export type InvariantName =
   | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 13}`
+  | 'R2.3'
   | 'R5.12'
   | 'R7.5'
   | 'R13.9'

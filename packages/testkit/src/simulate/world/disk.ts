@@ -1,6 +1,6 @@
 // A simulated disk. Writes complete in order, some time after they were submitted. After a crash, the
 // disk has all completed writes, and perhaps the first few pending writes, but never half a write. A disk can
-// be slow, full, or lost.
+// be slow, full, lost, or rolled back to an older copy.
 
 import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/internal/simulation'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
@@ -53,7 +53,7 @@ export class Disk {
   drawSyncUs: (() => number) | null = null
 
   readonly #environment: Environment
-  readonly #recordedLives: DiskLife[] | undefined
+  #recordedLives: DiskLife[] | undefined
   #currentLife = new DiskLife()
   #image = new DiskImage()
   #pending: PendingWrite[] = []
@@ -143,6 +143,17 @@ export class Disk {
   wipe(): void {
     this.#image = new DiskImage()
     this.#currentLife.isLost = true
+  }
+
+  /** Returns a copy of all completed writes, for `rollBack`. */
+  copy(): DiskImage {
+    return this.#image.copy()
+  }
+
+  /** Replaces the content with an older copy. No writes can reproduce that, so the recorded lives stop here. */
+  rollBack(copy: DiskImage): void {
+    this.#image = copy
+    this.#recordedLives = undefined
   }
 
   get #isWritable(): boolean {

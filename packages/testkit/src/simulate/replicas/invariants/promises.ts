@@ -59,6 +59,10 @@ export class Ballots {
     this.#baseByEpoch.set(key, { index: base, chain: known?.chain ?? chain })
   }
 
+  onRolledBack(storeId: StoreId): void {
+    this.#announcedByStore.delete(storeId)
+  }
+
   onStart(nodeid: number, state: State): void {
     const announced = this.#announcedByStore.get(state.storeId)
     if (announced === undefined) return
@@ -127,9 +131,13 @@ export class AckBounds {
   /**
    * Stores whose log was truncated because committed entries contradicted its tail (R8.3). Truncating lowers
    * `possible` even though acks of the removed entries may have been counted, so the PROMISEs of these voters
-   * are exempt until they adopt another epoch.
+   * are exempt until they adopt another epoch. The same holds for a store that was rolled back.
    */
   readonly #truncatedStores = new Set<StoreId>()
+
+  onRolledBack(storeId: StoreId): void {
+    this.#truncatedStores.add(storeId)
+  }
 
   onStep(step: Step): void {
     const { nodeid, before, state, outputs } = step
