@@ -254,7 +254,7 @@ export interface LocksOperations {
       readonly value: string | null
     }): undefined
     /** Takes a lock from its holders, and all locks that they acquired together with it. */
-    forceRelease(input: { readonly lock: string }): {
+    forceRelease(input: { readonly lock: string; readonly token?: number | undefined }): {
       /** Number of requests that held it. */
       readonly requests: number
     }

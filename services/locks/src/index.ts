@@ -2,4 +2,4 @@
 
 export { locks } from './machine/machine.ts'
 export { type HeldLock, type HoldLock, lockHolder } from './server/hold-lock.ts'
-export { type LockService, lockService } from './server/service.ts'
+export { type LockService, lockService, lockServiceV1 } from './server/service.ts'

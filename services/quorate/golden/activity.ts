@@ -111,6 +111,10 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   for (const id of ['held', 'released']) await acquire(waiter, id, 10 * minuteMs)
   await submit.release({ session: holder, id: 'released' })
   await submit.forceRelease({ lock: `${prefix}forced`, by: 'ann' })
+
+  const seen = await acquire(holder, 'seen')
+  const [token = 0] = seen.status === 'granted' ? seen.tokens : []
+  await submit.forceReleaseByToken({ lock: `${prefix}seen`, token, by: 'ann' })
   await submit.closeSession(closed)
 
   // Ending a session by force leaves its lock in the lock delay.

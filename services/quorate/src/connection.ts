@@ -68,6 +68,7 @@ export function withClient<Client extends Closable>(
 /** Assigns exit codes to the errors that are specific to locks and keys. */
 function rethrowWithExitCode(error: unknown): never {
   if (hasErrorCode(error, 'no-lock')) throw new CliError(exitCodes.notFound, error.message)
+  if (hasErrorCode(error, 'not-holder')) throw new CliError(exitCodes.conflict, error.message)
 
   if (hasErrorCode(error, 'revision-mismatch')) {
     // Replace the service's message, which suggests HTTP headers that are of no use in a shell.

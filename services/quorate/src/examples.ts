@@ -99,7 +99,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate lock ls': ['quorate lock ls', 'quorate lock ls reports/ --json'],
   'quorate lock show': ['quorate lock show backup'],
   'quorate lock watch': ['quorate lock watch reports/'],
-  'quorate lock release': ['quorate lock release backup --force'],
+  'quorate lock release': ['quorate lock release backup --force --if-token 17'],
   'quorate lock elect': ['quorate lock elect primary 10.0.0.1', 'quorate lock elect primary'],
 
   // The key-value store

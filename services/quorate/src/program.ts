@@ -24,7 +24,7 @@ Exit codes:
   1        failure
   2        wrong arguments
   3        the key, job or identity does not exist, or nobody holds the lock
-  4        the key does not meet --if-revision or --if-absent, or the job exists already
+  4        --if-revision, --if-absent or --if-token is not met, or the job exists already
   128 + N  signal N killed the process. 141: the reader of the output closed the pipe`
 
 const drainNotes = `

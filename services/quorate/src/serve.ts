@@ -2,7 +2,7 @@
 // the key-value store, jobs, and the operations behind `quorate cluster`.
 
 import { jobService } from '@quorate/jobs'
-import { lockHolder, lockService, locks } from '@quorate/locks'
+import { lockHolder, lockService, lockServiceV1, locks } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
 import { serveCommand } from '@quorate/server/internal'
 import type { Command } from '@quorate/server/internal/command-line'
@@ -31,7 +31,10 @@ export function createParts(options: ServeOptions) {
 }
 
 export function createService(options: ServeOptions) {
-  return combineServices({ name: 'quorate', version: 1, build: version, parts: createParts(options) })
+  const parts = createParts(options)
+  const previous = combineServices({ name: 'quorate', version: 1, parts: { ...parts, locks: lockServiceV1 } })
+
+  return combineServices({ name: 'quorate', version: 2, previous, build: version, parts })
 }
 
 /** The service as `quorate serve --dev` runs it. */

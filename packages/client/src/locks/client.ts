@@ -153,10 +153,11 @@ export class LockClient implements AsyncDisposable {
   /**
    * Takes a lock away from all of its holders. Returns how many requests held it. Needs the role `operator`.
    *
-   * @throws {ServiceError} `no-lock` if nobody holds it
+   * @param options.token the fencing token of the holder that you saw, or the highest token if there were several
+   * @throws {ServiceError} `no-lock` if nobody holds it, or `not-holder` if the highest token is not `token`
    */
-  async forceRelease(lock: string): Promise<number> {
-    const { requests } = await this.#calls.submit('forceRelease', { lock })
+  async forceRelease(lock: string, { token }: { readonly token?: number | undefined } = {}): Promise<number> {
+    const { requests } = await this.#calls.submit('forceRelease', { lock, token })
     return requests
   }
 

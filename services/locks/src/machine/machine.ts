@@ -6,7 +6,7 @@ import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 import { acquire, giveUp, release } from './acquire.ts'
 import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
-import { endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
+import { endSession, forceRelease, forceReleaseByToken, grantWaiting, pause, takeAway } from './operators.ts'
 import { acceptPrerelease } from './prerelease-state.ts'
 import { rejections } from './rejections.ts'
 import { clearSession, closeSession, expire, keepAlive, openSession } from './sessions.ts'
@@ -15,7 +15,7 @@ import { initialState } from './state.ts'
 import { clearDelay } from './tables.ts'
 import { proclaim, setValue } from './values.ts'
 
-export const locks = defineMachine({
+export const locksV1 = defineMachine({
   name: 'lock-service',
   version: 1,
   settings,
@@ -54,6 +54,13 @@ export const locks = defineMachine({
   },
 })
 
-acceptPrerelease(locks)
+acceptPrerelease(locksV1)
+
+export const locks = defineMachine({
+  ...locksV1.definition,
+  version: 2,
+  previous: locksV1,
+  reducers: { ...locksV1.definition.reducers, forceReleaseByToken },
+})
 
 export type LockReplica = Replica<typeof locks>

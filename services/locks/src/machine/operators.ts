@@ -32,6 +32,37 @@ export function forceRelease(
   return { requests }
 }
 
+/**
+ * Like `forceRelease`, but only if `token` is the highest fencing token of the lock's holders, so that nobody
+ * loses the lock who got it after the operator looked.
+ *
+ * This is a separate command because version 1 would ignore a token in the input of `forceRelease`.
+ */
+export function forceReleaseByToken(
+  state: Draft,
+  { lock, token, by }: OperatorInput & { readonly lock: string; readonly token: number },
+  ctx: LockContext,
+): { readonly requests: number } {
+  const highestToken = findHighestToken(state, lock)
+  if (highestToken !== null && highestToken !== token) {
+    const problem = `The latest holder of '${lock}' has the token ${highestToken} (got ${token})`
+    reject('not-holder', `${problem}. Nothing was released: check who holds the lock now`)
+  }
+
+  return forceRelease(state, { lock, by }, ctx)
+}
+
+/** Returns `null` if nobody holds the lock. */
+function findHighestToken({ tokens }: Draft, lock: string): number | null {
+  const prefix = lockPrefix(lock)
+  let highestToken: number | null = null
+
+  for (const [key] of tokens.prefix(prefix)) {
+    highestToken = Math.max(highestToken ?? 0, Number(key.slice(prefix.length)))
+  }
+  return highestToken
+}
+
 export interface TakeAwayInput {
   readonly lock: string
 

@@ -15,7 +15,7 @@ export const rejections = [
   'session-exists',
   /** The lock has no holder. */
   'no-lock',
-  /** The request does not hold the lock, or has lost it. */
+  /** The request or the fencing token does not hold the lock, or has lost it. */
   'not-holder',
   /** The request would deadlock. `cycle` has the first 8 steps. */
   'deadlock',

@@ -1,7 +1,7 @@
 // Assembles the lock service from its state machine and the operations that clients can call.
 
 import { defineService } from '@quorate/server'
-import { locks } from '../machine/machine.ts'
+import { locks, locksV1 } from '../machine/machine.ts'
 import { addMonitoring } from './metrics.ts'
 import { lockQueries, lockWatches } from './operations/locks.ts'
 import { operatorCommands, operatorQueries } from './operations/operators.ts'
@@ -45,3 +45,12 @@ export interface LockService extends Readonly<typeof service> {}
 
 /** The lock service. Pass it to `serve`, or to `combineServices` as the part `locks`. */
 export const lockService: LockService = service
+
+/**
+ * The lock service as Quorate 0.1 had it, for the `previous` of a combination that has used it. Both versions
+ * have the same state, so they share their operations, and `forceRelease` checks which of them is running.
+ */
+export const lockServiceV1: LockService = defineService({
+  ...service.definition,
+  machine: locksV1 as unknown as typeof locks,
+})

@@ -13,6 +13,7 @@ import { finish, type Nodes, openNodes, start, timeouts, urlsOf } from '../progr
 
 const usageExitCode = 2
 const notFoundExitCode = 3
+const conflictExitCode = 4
 const lockLostExitCode = 123
 const timeoutExitCode = 124
 const rejectedExitCode = 125
@@ -121,6 +122,15 @@ test("other clients see the holder's host and command name, but not its argument
 
   await finish('lock', 'release', 'seen', '--force')
   is(await holder.code, lockLostExitCode)
+})
+
+test('release --if-token takes the lock only from the holder with that token', async ({ session }) => {
+  const { token } = await session.acquire('guarded')
+  const release = (expected: number) =>
+    finish('lock', 'release', 'guarded', '--force', '--if-token', `${expected}`)
+
+  is((await release(token - 1)).code, conflictExitCode)
+  equal((await release(token)).out, ['guarded: taken from 1 holder'])
 })
 
 test('run keeps waiting while no node responds', async (context) => {

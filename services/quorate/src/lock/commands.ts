@@ -166,9 +166,10 @@ function addReleaseCommand(parent: Command, io: Io): void {
     .option('--json', jsonHelp)
     .argument('<lock>', 'name of the lock')
     .requiredOption('--force', 'required, because the holders may still be working')
-    .action((name, { json }, self) =>
+    .option('--if-token <n>', 'only if its latest holder has this fencing token', wholeNumber({ min: 1 }))
+    .action((name, { json, ifToken }, self) =>
       withClient(LockClient, self, io, async (client) => {
-        const requests = await client.forceRelease(name)
+        const requests = await client.forceRelease(name, { token: ifToken })
 
         const message = `${name}: taken from ${formatCount(requests, 'holder')}`
         await io.out(json ? JSON.stringify({ lock: name, requests }) : message)

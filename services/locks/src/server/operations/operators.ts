@@ -1,7 +1,7 @@
 // The operations that let an operator intervene and review earlier interventions. Each command passes the
 // caller's name to the machine, which stores it in an audit record.
 
-import { pageFields, pageOf, query } from '@quorate/server'
+import { pageFields, pageOf, query, RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
@@ -16,15 +16,35 @@ const auditRecord = z.object({
   details: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])),
 })
 
+const expectedToken = z
+  .int()
+  .min(1)
+  .describe("Fails with `not-holder` unless this is the highest fencing token of the lock's holders")
+
+/** The replica would reject the command too, but with advice for programmers. */
+function checkSupportsToken({ replica }: LockNode): void {
+  if (replica.version !== 1) return
+
+  const message =
+    'The group cannot check who holds the lock until it has switched to version 2 of the locks, so nothing ' +
+    'was released. Finish the upgrade, or release the lock without a token'
+  throw new RequestError(503, 'version-too-old', message)
+}
+
 export const operatorCommands = {
   forceRelease: define.command({
     summary: 'Takes a lock from its holders, and all locks that they acquired together with it',
     role: 'operator',
     names: ({ lock }) => ({ locks: lock }),
     audit: ['lock'],
-    input: strict({ lock: lockName }),
+    input: strict({ lock: lockName, token: expectedToken.optional() }),
     result: z.object({ requests: z.number().describe('Number of requests that held it') }),
-    run: ({ lock }, { submit, caller }) => submit.forceRelease({ lock, by: caller.name }),
+    run({ lock, token }, { node, submit, caller }) {
+      if (token === undefined) return submit.forceRelease({ lock, by: caller.name })
+
+      checkSupportsToken(node)
+      return submit.forceReleaseByToken({ lock, token, by: caller.name })
+    },
   }),
 
   endSession: define.command({
