@@ -3,6 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { EntryBody, VoterClock } from '../../model/entry.ts'
+import { protocolVersions } from '../../model/versions.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { StateOf } from '../define/machine.ts'
 import type { CronWhen } from '../define/reducer-context.ts'
@@ -49,8 +50,11 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Number of searches for the next times of cron timers. */
   searches = 0
 
-  constructor() {
+  readonly #protocol: number | undefined
+
+  constructor(protocol?: number) {
     super(machine)
+    this.#protocol = protocol
     this.setClock(0)
   }
 
@@ -66,7 +70,8 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Sets the node's clock ahead of cluster time, and tells the group with a VIEW entry. */
   setClock(aheadMs: number): void {
     this.#clocks = [{ nodeid: 1, aheadMs }]
-    this.apply(view({ participants: [process(1)], timeMs: this.#nowMs, clocks: this.#clocks }))
+    const protocol = this.#protocol ?? protocolVersions.highest
+    this.apply(view({ participants: [process(1)], timeMs: this.#nowMs, clocks: this.#clocks, protocol }))
     this.#search()
   }
 
@@ -423,6 +428,57 @@ test('cronProblem says why an expression cannot be used', () => {
   assert.match(cronProblem('0 0 2 * * *', 'Europe/Berlin') ?? '', /must have 5 fields.*got 6/)
   assert.match(cronProblem('0 2 * * *', 'Berlin') ?? '', /^The time zone .*'Berlin'/)
   assert.is(cronProblem('0 0 2 * * *'), undefined)
+})
+
+/** An application misses twelve hourly runs, and then registers its timer again as it starts. */
+function restartAfterOutage(group: Group, name: string, input: unknown): void {
+  group.submit('every', { cron: '0 * * * *', missed: 'all' })
+  group.sleep(12.5 * hourMs)
+  group.submit(name, input)
+  group.pass(minuteMs)
+}
+
+test('registering an unchanged cron timer again keeps its missed runs', () => {
+  const group = new Group()
+
+  restartAfterOutage(group, 'every', { cron: '0 * * * *', timeZone: 'UTC', missed: 'all' })
+
+  assert.is(new Set(group.runs).size, 12)
+  assert.is(group.runs.length, 12)
+})
+
+test('up to protocol version 2, registering a cron timer again discards its missed runs', () => {
+  const group = new Group(2)
+
+  restartAfterOutage(group, 'every', { cron: '0 * * * *', missed: 'all' })
+
+  assert.is(group.runs.length, 1)
+})
+
+for (const change of [
+  { cron: '30 * * * *' },
+  { timeZone: 'Europe/Berlin' },
+  { missed: 'once' },
+  { after: startMs + 12.5 * hourMs },
+]) {
+  test(`a cron timer starts over if it is registered with another ${Object.keys(change)}`, () => {
+    const group = new Group()
+
+    restartAfterOutage(group, 'every', { cron: '0 * * * *', missed: 'all', ...change })
+
+    // The entry fires the first missed run before it applies the command.
+    assert.equal(group.runs, ['03-28T13:00'])
+  })
+}
+
+test('a cron timer that keeps its place calls the function that was registered last', () => {
+  const group = new Group()
+  group.submit('crashEvery', '0 * * * *')
+
+  group.submit('every', { cron: '0 * * * *' })
+  group.pass(hourMs)
+
+  assert.equal(group.runs, ['03-28T13:00'])
 })
 
 test.run()

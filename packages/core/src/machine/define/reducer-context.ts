@@ -220,7 +220,8 @@ export interface CronWhen {
   readonly missed?: MissedRuns
 
   /**
-   * The timer fires only for times after this date. The date may be in the past (see `missed`). Default: now.
+   * The timer fires only for times after this date. The date may be in the past (see `missed`). By default, a
+   * timer that already has this expression, time zone and policy keeps its place, and any other starts now.
    */
   readonly after?: Date | number
 }

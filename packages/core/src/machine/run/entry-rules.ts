@@ -21,6 +21,9 @@ export interface EntryRules {
 
   /** Whether an index function can neither change a row's Date nor read the clock (index-calls.ts). */
   readonly isolatesIndexFunctions: boolean
+
+  /** Whether a cron timer that is scheduled again without a change keeps its pending times (when.ts). */
+  readonly cronKeepsPlace: boolean
 }
 
 const prerelease: EntryRules = {
@@ -29,6 +32,7 @@ const prerelease: EntryRules = {
   dateWritesFail: false,
   sharedWritesFail: false,
   isolatesIndexFunctions: false,
+  cronKeepsPlace: false,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -38,9 +42,11 @@ const protocol2: EntryRules = {
   sharedWritesFail: true,
   isolatesIndexFunctions: true,
 }
+const protocol3: EntryRules = { ...protocol2, cronKeepsPlace: true }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */
 export function findEntryRules(id: GroupId | null, { protocol }: Versions): EntryRules {
   if (isPrerelease(id)) return prerelease
-  return protocol < 2 ? protocol1 : protocol2
+  if (protocol < 2) return protocol1
+  return protocol < 3 ? protocol2 : protocol3
 }

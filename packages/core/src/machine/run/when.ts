@@ -45,6 +45,17 @@ export function resolveWhen(
   return { atMs, isTimeOfDay, ttlMs: null, cron: null }
 }
 
+/**
+ * Whether `when`, which has resolved to `timing`, only repeats the cron schedule of an existing timer.
+ * Applications register their timers at every start, which must not discard the runs that are still due.
+ */
+export function repeatsCron(existing: Timer, when: When, { cron }: Timing): boolean {
+  if (existing.cron === null || cron === null || (when as CronWhen).after !== undefined) return false
+
+  const { expression, timeZone, missed } = existing.cron
+  return cron.expression === expression && cron.timeZone === timeZone && cron.missed === missed
+}
+
 function resolveCron(key: string, when: CronWhen, timeOfDay: number): Timing {
   const { cron: expression, timeZone = 'UTC', missed = 'once', after = timeOfDay } = when
   const fromMs = toMs(after)
