@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is out of service, because the group was recovered on another node."
-          hint: Run "quorate reset" on this host.
+          hint: Run "quorate status" on this host, which compares the two sides.
 
       - alert: QuorateCatchUpSlow
         expr: quorate_catching_up == 1

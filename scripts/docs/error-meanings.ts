@@ -99,7 +99,8 @@ export const outageMeanings: Readonly<Record<string, string>> = {
     'Voters have started without their data, so confirmed changes may be missing. Check their mounts.',
   'no-response': 'The majority does not respond. A node has just died, or the group is overloaded.',
   'no-quorum': 'A majority of the voters is missing.',
-  replaced: 'The group was recovered on another node. Run `quorate reset` on this host.',
+  replaced:
+    'The group was recovered on another node. Run `quorate status` on this host, which compares the two sides.',
   strangers:
     'Some voters have another policy or list of voters, or belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',

@@ -65,6 +65,10 @@ export class Services {
     return this.#running.get(nodeid) as OpenNode<Machine>
   }
 
+  url(nodeid: number): string {
+    return `unix:${this.#socket(nodeid)}`
+  }
+
   status(nodeid: number): ReplicaStatus {
     return this.node(nodeid).replica.status
   }
@@ -108,6 +112,12 @@ export class Services {
     const oldData = await resetDirectory(this.directory(nodeid))
     await this.start([nodeid])
     return oldData
+  }
+
+  /** Waits until a node's standing matches, and returns the match. */
+  async expectStanding(nodeid: number, expected: RegExp): Promise<RegExpExecArray> {
+    const message = await waitForValue(() => this.node(nodeid).service.status.standing.message, expected)
+    return expected.exec(message) as RegExpExecArray
   }
 
   async waitForObstacle(nodeid: number, reason: string): Promise<void> {
@@ -190,6 +200,6 @@ export class Services {
   }
 
   #clientOptions(nodeid: number) {
-    return { urls: [`unix:${this.#socket(nodeid)}`], ...timeouts }
+    return { urls: [this.url(nodeid)], ...timeouts }
   }
 }

@@ -146,7 +146,7 @@ test('the live host keeps its data and serves when the abandoned host returns', 
 test('the status advises a reset, which gives the live data to both hosts', async () => {
   await waitForValue(
     async () => (await run(1, 'quorate status')).output,
-    /Run "quorate reset" on the host of node 2/,
+    /run "quorate reset --yes" on the host of node 2/,
   )
 
   await reset(2)

@@ -1235,6 +1235,13 @@ export interface NodeReport {
    * with prefixes.
    */
   readonly settings: Readonly<Record<string, string>> | null
+  /**
+   * Random id of the node's group, which a recovery keeps; `null` if it has no group or runs 0.1.0. Default:
+   * null.
+   */
+  readonly groupId: number | null
+  /** Time of the last recovery of the node's group, in milliseconds since 1970; `null` if none. Default: null. */
+  readonly recoveredMs: number | null
   /** Index of the last entry that the node has applied. */
   readonly applied: number
   /** Entries up to this index are on the disk of the node; `null` without storage. */

@@ -158,12 +158,13 @@ test('old hosts that return keep their data, and vote again after `reset`', asyn
   await write(1, 'recovered')
 
   for (const id of [2, 3]) await host(id).restorePower()
-  for (const id of [2, 3]) not.match(await untilStatus(id, replaced), 'quorate recover')
+  for (const id of [2, 3]) await untilStatus(id, /To keep the recovered group/)
   await checkFails(2, 'quorate recover --yes', replaced)
+  await checkFails(2, 'quorate reset', /Nothing was reset.*The old group has \d+ entries/s)
   await write(1, 'returned')
 
   await runCase('return')
-  const { oldData } = JSON.parse(await host(3).run('quorate reset --json'))
+  const { oldData } = JSON.parse(await host(3).run('quorate reset --yes --json'))
   match(await host(3).run(`quorate inspect ${oldData}`), /^replaced /m)
   await host(3).run(`quorate log ${oldData}; quorate backup old.backup --storage ${oldData}`)
 
@@ -193,7 +194,7 @@ test('if the wrong side serves, `recover --unchecked` returns to the data of the
 
   await runCase('switch-sides')
   await untilStatus(1, replaced)
-  for (const id of [1, 3]) await host(id).run('quorate reset')
+  for (const id of [1, 3]) await host(id).run('quorate reset --yes')
 
   await expectHealth('right')
 })

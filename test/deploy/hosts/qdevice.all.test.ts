@@ -98,7 +98,7 @@ async function recoverSecond(): Promise<string> {
 async function resetFirst(): Promise<void> {
   for (const name of services) {
     await untilOutput(1, `${name} status`, /The group was recovered on another node/)
-    await host(1).run(`${name} reset`)
+    await host(1).run(`${name} reset --yes`)
   }
 }
 

@@ -56,7 +56,7 @@ async function returnAfterRecovery(hosts: Hosts, nodeid: number): Promise<void> 
   const replica = hosts.replica(nodeid)
   await waitUntil(() => replica.status.obstacle?.reason === 'replaced', `node ${nodeid} has retired`)
 
-  is(explainOutage(replica.status).hint, `Run "quorate reset" on the host of node ${nodeid}`)
+  match(explainOutage(replica.status).hint, `Run "quorate status" on the host of node ${nodeid}`)
   await hosts.reset(nodeid)
 }
 

@@ -11,7 +11,6 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, throws } from 'uvu/assert'
 import { openOperatorSocket } from '../../adapters/http/operator-socket.ts'
-import { isReplacedByWorkingGroup } from '../../cli/commands/recovery/reset.ts'
 import { openCounters } from '../../counter.test-support.ts'
 import { checkRecovery } from './recovery-check.ts'
 
@@ -199,7 +198,7 @@ test('a node that has missed a recovery is warned by a replaced node', async () 
   match(warnings.join(), 'node 2 knows of an earlier recovery')
 })
 
-test('a replaced node advises a reset, and shows its data to no client', async () => {
+test('a replaced node advises a reset only beside the recovered group, and shows its data to no client', async () => {
   await using nodes = await open()
   const { group } = nodes
   await group.node(2).replica.submit.add(1)
@@ -207,18 +206,11 @@ test('a replaced node advises a reset, and shows its data to no client', async (
   await nodes.recover(1)
   const { app, service } = group.node(2)
 
-  // For a moment, node 2 still has the last report of node 1's previous process.
-  const restartedMs = group.node(1).service.status.nodes[0]?.startedMs
-  await waitUntil(
-    () => service.status.nodes[0]?.startedMs === restartedMs && isReplacedByWorkingGroup(service.status),
-    'node 2 sees the recovered node',
-  )
+  const advisesReset = (): boolean =>
+    service.status.standing.message.includes('run "quorate reset --yes" on the host of node 2')
+  await waitUntil(advisesReset, 'node 2 sees the recovered node')
 
-  const { standing } = service.status
-  equal(
-    [standing.code, /Run "quorate reset" on the host of node 2$/.test(standing.message)],
-    ['replaced', true],
-  )
+  is(service.status.standing.code, 'replaced')
   match(`${await nodes.check(2)}`, /^rejected: .*quorate reset/)
   match((await app.inject('/metrics')).body, /^quorate_replaced 1$/m)
 
@@ -230,14 +222,13 @@ test('a replaced node advises a reset, and shows its data to no client', async (
 
   // The recovered node is healthy, and has counted its warning.
   const recovered = group.node(1)
-  not.ok(isReplacedByWorkingGroup(recovered.service.status))
   not.ok(recovered.service.status.problems.some(({ node, isCritical }) => node === 1 && isCritical))
   match((await recovered.app.inject('/metrics')).body, 'quorate_warnings_total{notice="recovered"} 1')
 
-  // Without a working group in sight, a reset needs a confirmation again.
+  // Without the recovered group, this node may have the only data.
   await group.crash(1)
-  await waitUntil(() => !isReplacedByWorkingGroup(service.status), 'node 2 sees no ready node')
-  match(`${await nodes.check(2)}`, /^rejected: .*If it is lost for good.*--unchecked/)
+  await waitUntil(() => !advisesReset(), 'node 2 sees no ready node')
+  match(`${await nodes.check(2)}`, /^rejected: .*start the recovered node.*--unchecked/)
 })
 
 test.run()

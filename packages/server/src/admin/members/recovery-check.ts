@@ -5,12 +5,14 @@
 // the group is known to be blocked, and this node has the best data that is left.
 
 import type { NodeReport, RecoveryPlan } from '@quorate/client'
+import { formatExplanation } from '@quorate/client/internal'
 import type { ReplicaStatus } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, nodeidSchema } from '../define.ts'
+import { adviseKeeping, findMostData, isReplaced, lastEntryOf, mayShareHistory } from '../status/histories.ts'
 import { describeObstacle, describeOutage, findUnreadable, nameNodes } from '../status/operator-messages.ts'
 import { checkOtherNodes } from './other-nodes.ts'
 
@@ -80,7 +82,9 @@ export function checkRecovery(
   return {
     index,
     running: withData.map(({ node }) => node),
-    warnings: withData.flatMap((report) => describePossibleLoss(report, index) ?? []),
+    warnings: withData
+      .filter((report) => mayShareHistory(report, status))
+      .flatMap((report) => listPossibleLosses(report, index)),
   }
 }
 
@@ -113,14 +117,18 @@ function findOwnObjection(
   }
   if (primary) return findObjectionWhileWorking(status, voters)
 
-  // The usual advice, a reset, would leave a replaced node with nothing if the recovered node is gone.
-  if (obstacle?.reason === 'replaced' && !reports.some(({ state }) => state === 'ready')) {
-    return 'The group was already recovered on another node, which this node does not see working. Start that node, or restore the network. If it is lost for good, add --unchecked, which gives up all changes since that recovery'
-  }
+  // The report of a replaced node compares its data with that of the recovered group.
+  const ownProblems = reports.find(({ node }) => node === status.self.nodeid)?.problems ?? []
+  const replaced = ownProblems.find(({ code }) => code === 'replaced')
+  if (replaced !== undefined) return formatExplanation(replaced)
 
   // Without an obstacle, the node is catching up, or its round may still succeed.
   if (obstacle === null || obstacle.reason === 'replaced') return describeOutage(status)
-  if (applied === 0) return "This node does not have the group's data. Recover a node that has it"
+
+  if (applied === 0) {
+    const moreData = describeMoreData(status, reports) ?? 'Recover a node that has it'
+    return `This node does not have the group's data. ${moreData}`
+  }
 
   if (status.voters.policy === 'votequorum' && quorate !== true) {
     return 'Corosync has no quorum here, so the recovered group could not start. First restore that quorum: see docs/operations/pacemaker.md'
@@ -164,32 +172,45 @@ function findObjectionInView(status: ReplicaStatus, reports: readonly NodeReport
     return `Node ${joiner.node} is catching up, so the group is about to work without this node. See "${cliName()} status" there`
   }
 
-  const recoverable = reporting.filter((report) => report.stored !== null && !isReplaced(report))
-  const [best] = recoverable.sort((a, b) => b.applied - a.applied)
+  return describeMoreData(status, reports)
+}
+
+/** Points to the node in the view that has the most data of this history, unless that is this node. */
+function describeMoreData(status: ReplicaStatus, reports: readonly NodeReport[]): string | null {
+  const peers = listPeers(status)
+  const reporting = reports.filter(({ node, state }) => peers.includes(node) && state !== 'silent')
+
+  const best = findMostData(reporting.filter((report) => mayShareHistory(report, status)))
   if (best === undefined || best.applied <= status.applied) return null
 
-  return `Node ${best.node} has more data: it has applied entry ${best.applied}, and this node only entry ${status.applied}. Run "${cliName()} recover" there`
+  const comparison = `Node ${best.node} has more data: it has applied entry ${best.applied}, and this node only entry ${status.applied}`
+  if (!isReplaced(best)) return `${comparison}. Run "${cliName()} recover" there`
+
+  return `${comparison}. It knows of an earlier recovery, so first try to start the recovered node. If that is lost for good, ${adviseKeeping(best)}`
 }
 
 /**
- * Describes what a node's report suggests but cannot prove: a longer log may end in entries that the group
- * has abandoned, and a node may have been replaced by this very group.
+ * Describes what a node's report suggests but cannot prove: the recovered group may have confirmed nothing,
+ * and a longer log may end in entries that the group has abandoned.
  *
  * @param index the last entry of this node's log
  */
-function describePossibleLoss(report: NodeReport, index: number): string | null {
+function listPossibleLosses(report: NodeReport, index: number): string[] {
+  const losses: string[] = []
   if (isReplaced(report)) {
-    return `node ${report.node} knows of an earlier recovery. If this node has missed that recovery, it lacks everything that was confirmed since`
+    losses.push(
+      `node ${report.node} knows of an earlier recovery, which this node has missed. Everything that was confirmed since would be lost`,
+    )
   }
 
   const last = lastEntryOf(report)
-  if (last <= index) return null
-  return `node ${report.node} has entries up to ${last}, and this node only up to ${index}. They may have been confirmed, and would be lost`
+  if (last > index) {
+    losses.push(
+      `node ${report.node} has entries up to ${last}, and this node only up to ${index}. They may have been confirmed, and would be lost`,
+    )
+  }
+  return losses
 }
-
-const isReplaced = ({ problems }: NodeReport): boolean => problems.some(({ code }) => code === 'replaced')
-
-const lastEntryOf = ({ stored, applied }: NodeReport): number => Math.max(stored ?? 0, applied)
 
 /** Returns the other nodes in the view, except strangers, whose indexes say nothing about this log. */
 function listPeers(status: ReplicaStatus): number[] {

@@ -30,7 +30,7 @@ export function measure(
       () => Number(replica.status.catchingUp !== null),
     ],
     replaced: [
-      '1 if the group was recovered on another node, so that this one needs a reset',
+      '1 if the group was recovered on another node, so that this one is out of service',
       () => Number(replica.status.obstacle?.reason === 'replaced'),
     ],
     draining: ['1 if this node takes no new work', () => Number(replica.status.drainingUntil !== null)],

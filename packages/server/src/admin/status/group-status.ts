@@ -13,6 +13,7 @@ import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quor
 import { describeRing, protocolVersions } from '@quorate/core/internal'
 import type { NewEvent } from '../../service/reports.ts'
 import { DrainRecorder } from './drain-events.ts'
+import { explainRecoveries } from './histories.ts'
 import { Load } from './load.ts'
 import { describeUpgrade, findDrain } from './maintenance.ts'
 import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
@@ -161,7 +162,7 @@ export class GroupStatus {
     const { self, group, nowMs, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const { view } = this.#reports
     const unreadable = this.#replica.status.unreadableMembers.map(({ nodeid }) => nodeid)
-    const nodes = this.#describeNodes(self.nodeid, voters, unreadable)
+    const nodes = explainRecoveries(this.#describeNodes(self.nodeid, voters, unreadable))
 
     const status = {
       node: self.nodeid,
@@ -298,6 +299,8 @@ export class GroupStatus {
       problems: problems.sort(worstFirst),
       nodeList: nodeList.length === 0 ? null : nodeList,
       settings: this.settings,
+      groupId: status.groupId,
+      recoveredMs: status.recoveredMs,
       applied: status.applied,
       stored: status.stored?.last ?? null,
       machineVersion: this.#machine.version,

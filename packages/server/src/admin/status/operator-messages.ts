@@ -46,12 +46,12 @@ export function explainOutage(status: ReplicaStatus): Finding {
     }
   }
 
-  // The other nodes repeat this hint in their own status, so it has to name the node.
+  // The right advice depends on the other nodes, so the status adds it (histories.ts).
   if (status.obstacle?.reason === 'replaced') {
     return {
       code: 'replaced',
       message: 'The group was recovered on another node',
-      hint: `Run "${cliName()} reset" on the host of node ${status.self.nodeid}`,
+      hint: `Run "${cliName()} status" on the host of node ${status.self.nodeid}, which compares the two sides`,
     }
   }
 

@@ -41,6 +41,8 @@ export const placeholderReport: Report = {
   reaches: [],
   nodeList: null,
   settings: null,
+  groupId: null,
+  recoveredMs: null,
   applied: 0,
   stored: null,
   machineVersion: 0,

@@ -67,6 +67,16 @@ export const report = z.object({
     .describe(
       'Settings of this node that differ from their defaults, by name; `null` while it starts, and for an identity with prefixes',
     ),
+  groupId: nonNegativeInt
+    .nullable()
+    .default(null)
+    .describe(
+      "Random id of the node's group, which a recovery keeps; `null` if it has no group or runs 0.1.0",
+    ),
+  recoveredMs: nonNegative
+    .nullable()
+    .default(null)
+    .describe("Time of the last recovery of the node's group, in milliseconds since 1970; `null` if none"),
   applied: nonNegativeInt.describe('Index of the last entry that the node has applied'),
   stored: nonNegativeInt
     .nullable()

@@ -12,6 +12,7 @@ import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import { formatRoughDuration } from '@quorate/client/base'
 import { formatExplanation } from '@quorate/client/internal'
 import { cliName } from '../../service/cli-name.ts'
+import { isReplaced, mayShareHistory } from './histories.ts'
 import { mtuHint } from './links.ts'
 import { type Finding, nameNodes } from './operator-messages.ts'
 import { mentionQdevice } from './qdevice.ts'
@@ -87,14 +88,20 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
 function* findProblemsInReports(group: Group, { appliedBefore }: Observations): Iterable<Problem> {
   const reporting = group.nodes.filter(({ state }) => state !== 'silent')
   const ready = reporting.filter(({ state }) => state === 'ready')
+  const blocked = reporting.filter(({ state }) => state !== 'ready')
 
-  // Nodes that are blocked in the same way as this one would only repeat its problems.
-  const ownState = findOwnReport(group)?.state
-  const blocked = reporting.filter(({ state }) => state !== 'ready' && state !== ownState)
+  // If this node is blocked, it has already listed its problems, which other blocked nodes often just repeat.
+  const self = findOwnReport(group)
+  const listed = self?.state === 'ready' ? [] : (self?.problems ?? [])
+  const isNew = ({ code }: Problem): boolean => !listed.some((problem) => problem.code === code)
 
-  yield* blocked.flatMap(attributeProblems)
+  const comparable = ready.filter(
+    (report) => self !== undefined && !isReplaced(self) && mayShareHistory(report, self),
+  )
+
+  yield* blocked.flatMap(attributeProblems).filter(isNew)
   yield* ready.flatMap(attributeProblems)
-  yield* ready.filter(({ applied }) => applied < appliedBefore).map(describeLag)
+  yield* comparable.filter(({ applied }) => applied < appliedBefore).map(describeLag)
   yield* findNodeListMismatch(reporting)
 
   if (reporting.every(({ drain }) => drain !== null)) {

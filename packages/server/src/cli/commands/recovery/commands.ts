@@ -30,8 +30,8 @@ Run it as root. The command stops the service, moves its data into a folder old-
 starts it again. The node then fetches the group's data, as soon as it reaches the group. Nothing is deleted:
 "${cli} inspect" and "${cli} backup --storage" can read the old folder, until you remove it.
 
-The command needs --yes, unless the group was recovered on another node and this node sees it working. Reset one
-voter at a time, and wait until it is ready, because the group needs a majority that has its data. Never reset
+Without --yes, it only says what is at stake, and exits with 1. After a recovery, it compares the two sides. Reset
+one voter at a time, and wait until it is ready, because the group needs a majority that has its data. Never reset
 the only voter, which would start an empty group: restore a backup instead.`
 
 export function addRecoveryCommands(cli: Command, shell: Shell): void {

@@ -130,7 +130,7 @@ function describeNextSteps(running: readonly number[], { name }: Shell): string 
   const examples = running.length === 0 ? '' : ` (running now: ${running.join(', ')})`
 
   return (
-    `Run "${name} reset" on every other node that has old data${examples}. Keep the lost hosts off until they can reach ` +
-    'this one, because without it they may continue the old group.'
+    `Run "${name} reset" on every other node that has old data${examples}. It compares the two sides, and then asks for --yes. ` +
+    'Keep the lost hosts off until they can reach this one, because without it they may continue the old group.'
   )
 }

@@ -12,6 +12,9 @@ import { changeDirectory, findUnit, startUnit } from './unit.ts'
 /** A reset also succeeds on a host that cannot reach its group, so it waits only briefly for a majority. */
 const blockedAfterMs = 5_000
 
+/** The hints of these problems say which nodes to reset, if any. */
+const codesWithOwnAdvice = new Set(['replaced', 'unreadable', 'strangers', 'groups'])
+
 interface ResetOptions extends OutputOptions {
   readonly yes?: boolean | undefined
 }
@@ -24,7 +27,7 @@ export async function resetDirectory(
 ): Promise<void> {
   const { resetStorageAt } = await import('./directory.ts')
   const oldData = await resetStorageAt(directory, yes)
-  if (!yes) throw unconfirmedError(null, shell)
+  if (!yes) throw unconfirmedError(null)
 
   const message = `${describeMove(oldData)}. The node fetches the group's data when you start it.`
   await shell.out(json ? JSON.stringify({ oldData }) : message)
@@ -36,7 +39,7 @@ export async function resetService({ yes, json }: ResetOptions, shell: Shell): P
 
   if (!yes) {
     const { status } = await unlessAborted(shell.signal, () => askService(unit))
-    if (status === null || !isReplacedByWorkingGroup(status)) throw unconfirmedError(status, shell)
+    throw unconfirmedError(status)
   }
 
   const output = await changeDirectory(unit, ['reset'], shell)
@@ -56,34 +59,23 @@ export async function resetService({ yes, json }: ResetOptions, shell: Shell): P
   await warnAboutBlockedServices(unit.url, shell)
 }
 
-/** Whether a node's data is known to be given up, and there is a group from which to fetch other data. */
-export function isReplacedByWorkingGroup(status: Pick<Status, 'node' | 'nodes'>): boolean {
-  return isReplaced(status) && status.nodes.some(({ state }) => state === 'ready')
-}
-
-function isReplaced({ node, nodes }: Pick<Status, 'node' | 'nodes'>): boolean {
-  const ownProblems = nodes.find((report) => report.node === node)?.problems ?? []
-  return ownProblems.some(({ code }) => code === 'replaced')
-}
-
 function describeMove(oldData: string | null): string {
   return oldData === null ? 'The data directory was already empty' : `The old data is in ${oldData}`
 }
 
-/** @param status the node's status, or `null` if it is not running */
-function unconfirmedError(status: Status | null, { name }: Shell): CliError {
-  if (status !== null && isReplaced(status)) {
-    return new CliError(
-      exitCodes.failure,
-      'Nothing was reset. The group was recovered on another node, but this node does not see it working. ' +
-        `If that node is lost for good, keep this node's data with "${name} recover --unchecked". Otherwise, add --yes`,
-    )
-  }
+function unconfirmedError(status: Status | null): CliError {
+  return new CliError(exitCodes.failure, plain(explainUnconfirmedReset(status)))
+}
 
-  const unreadable = status?.problems.find(({ code }) => code === 'unreadable')
-  if (unreadable !== undefined) {
-    return new CliError(exitCodes.failure, plain(`Nothing was reset. ${formatExplanation(unreadable)}`))
-  }
+/**
+ * Tells the operator what to check before adding `--yes`.
+ *
+ * @param status the node's status, or `null` if it is not running
+ */
+export function explainUnconfirmedReset(status: Status | null): string {
+  const ownProblems = status?.nodes.find(({ node }) => node === status.node)?.problems ?? []
+  const problem = ownProblems.find(({ code }) => codesWithOwnAdvice.has(code))
+  if (problem !== undefined) return `Nothing was reset. ${formatExplanation(problem)}`
 
   const sentences = ['Nothing was reset']
 
@@ -96,5 +88,5 @@ function unconfirmedError(status: Status | null, { name }: Shell): CliError {
     'Never reset the only voter, which would start an empty group: restore a backup instead',
     'To go ahead, add --yes',
   )
-  return new CliError(exitCodes.failure, plain(sentences.join('. ')))
+  return sentences.join('. ')
 }

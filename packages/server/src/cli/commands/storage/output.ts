@@ -116,7 +116,7 @@ export function formatRestore({ path, owner, voters, group, index }: RestoredSto
   const nextStep =
     otherVoters.length === 0
       ? 'Start its replica.'
-      : `Start its replica, and one with an empty data directory on each other node (${otherVoters.join(', ')}). The group starts when all of them run.`
+      : `Restore on this node only. Start its replica, and one with an empty data directory on each other node (${otherVoters.join(', ')}). The group starts when all of them run.`
 
   return [
     `${path}: storage ${formatOwner(owner)}, with the state after entry ${formatNumber(index)}`,
