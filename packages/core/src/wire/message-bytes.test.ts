@@ -137,7 +137,7 @@ test('a header without incarnation, or with numbers above 53 bits, is damaged', 
 
 test('additional fields at the end of PREPARE, PROMISE and REFUSE are ignored', () => {
   const extraFields = [7, 'text', null, true, 1.5, 2n ** 63n, [[], [1, [2]]]]
-  for (const name of ['prepare', 'promise', 'promise-blank', 'refuse', 'refuse-room']) {
+  for (const name of ['prepare', 'promise-seen-acks', 'refuse', 'refuse-room']) {
     const decoded = decodeMessage(alterFields(name, (fields) => [...fields, ...extraFields]))
     assert.equal(decoded, { ok: true, ...sender, message: samples[name] })
   }
@@ -153,7 +153,9 @@ test('messages other than PREPARE, PROMISE and REFUSE are damaged if they have a
 test('a message that lacks a field, or has bytes after the fields, is damaged', () => {
   const withRawBytes = /^(propose|entries|snapshot)/
   for (const name of Object.keys(samples)) {
-    assert.is(classifyFault(alterFields(name, (fields) => fields.slice(0, -1))), 'damaged', name)
+    // Without its last field, this sample is a PROMISE of release 0.1.0.
+    const missingCount = name === 'promise-seen-acks' ? 2 : 1
+    assert.is(classifyFault(alterFields(name, (fields) => fields.slice(0, -missingCount))), 'damaged', name)
 
     if (withRawBytes.test(name)) continue
     const bytes = encodeSample(name)
@@ -170,7 +172,7 @@ test('a message with an invalid value in any field is damaged', () => {
     const count = Object.keys(fieldsOf(encodeMessage(sender, message))).length
     for (let field = 0; field < count; field++) {
       // Only `timeOfDayOffsetMs` can be negative.
-      const tooLow = message.type === 'promise' && field === count - 1 ? -(2 ** 43) : -1
+      const tooLow = message.type === 'promise' && field === 24 ? -(2 ** 43) : -1
       for (const wrong of [1.5, tooLow, Number.NaN, 2 ** 53, [[]]]) {
         assert.is(
           classifyFault(replaceField(name, field, wrong)),

@@ -53,7 +53,7 @@ test('both sides of a partition report what is wrong until it heals', async ({ g
   group.network.partition([[1, 2], [3]])
   const majority = await waitForValue(() => fetchStatus(group.node(1)), hasStates('ready', 'ready', 'silent'))
   equal([majority.quorum, majority.standing.code], [true, 'silent'])
-  match(majority.standing.message, /^Node 3 has not reported for [\d.]+s\. Start the node/)
+  match(majority.standing.message, /^Node 3 has not reported for [\d.]+m?s\. Start the node/)
 
   const minority = await waitForValue(
     () => fetchStatus(group.node(3)),
