@@ -113,6 +113,9 @@ export class Endpoint {
       () => settings.tls?.off('change', update),
       replica.on('metadata', update),
     ]
+
+    // A configured URL holds even if `listen` is never called, because the node is handed an open socket.
+    settings.onAdvertisedUrl(this.advertisedUrl)
   }
 
   /** Whether the operator has given this node a certificate. */
