@@ -46,7 +46,7 @@ async function readStatus(node: number): Promise<Status> {
   return await client.status()
 }
 
-const falseAlarm = /disk is slow|and its Corosync|Corosync runs there|systemctl/
+const falseAlarm = /disk is slow|and its Corosync|Corosync runs there|systemctl|quorate recover|mounted/
 
 /** Checks the status of each running node, and its events, which are also the lines of its log. */
 async function checkReports(): Promise<void> {

@@ -8,7 +8,7 @@ import { test } from 'uvu'
 import { equal, is, match, not, ok, throws, unreachable } from 'uvu/assert'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
-import { explainOutage } from '../status/operator-messages.ts'
+import { describeOutage, explainOutage } from '../status/operator-messages.ts'
 import { recordReplica } from '../status/replica-events.ts'
 import type { Timeline } from '../status/timeline.ts'
 import { findToleranceProblems } from '../status/tolerance.ts'
@@ -300,7 +300,10 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
 
     for (const nodeid of hosts.nodeids) {
       const record = ({ kind, message }: NewEvent) => kind === 'voters' && lines.push(`${nodeid}: ${message}`)
-      recordReplica(hosts.replica(nodeid), { record } as unknown as Timeline, { share() {} })()
+      recordReplica(hosts.replica(nodeid), { record } as unknown as Timeline, {
+        share() {},
+        describeOutage,
+      })()
     }
 
     await hosts.shutDown(2)

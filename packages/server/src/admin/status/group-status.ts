@@ -8,6 +8,7 @@
 
 import { hostname } from 'node:os'
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
+import { formatExplanation } from '@quorate/client/internal'
 import type { ConfiguredNode } from '@quorate/cmap-config'
 import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quorate/core'
 import { describeRing, protocolVersions } from '@quorate/core/internal'
@@ -17,6 +18,7 @@ import { explainRecoveries } from './histories.ts'
 import { Load } from './load.ts'
 import { describeUpgrade, findDrain } from './maintenance.ts'
 import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
+import { explainOutage } from './operator-messages.ts'
 import { Problems } from './problems.ts'
 import { Reports, reportIntervalMs } from './reports.ts'
 import { type CorosyncStats, RingHealth } from './ring-health.ts'
@@ -64,6 +66,13 @@ export class GroupStatus {
 
   /** Adapts problems to the node's environment before they are shown, logged or sent. */
   adaptProblems = (problems: Problem[]): Problem[] => problems
+
+  /** Explains an outage for the timeline, with the same hint as the status. */
+  readonly describeOutage = (status: ReplicaStatus): string => {
+    const outage = { ...explainOutage(status), node: status.self.nodeid, isCritical: true }
+    const [adapted = outage] = this.adaptProblems([outage])
+    return formatExplanation(adapted)
+  }
 
   readonly #replica: Replica
   readonly #machine: Machine

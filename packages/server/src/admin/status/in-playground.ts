@@ -1,11 +1,16 @@
 // Adapts problems to the playground, where all nodes run in one process and the user controls them with
-// buttons. The usual advice about hosts and networks does not apply there.
+// buttons. The usual advice about hosts, networks and mounts does not apply there.
 
 import type { Problem } from '@quorate/client'
+
+const bringBackHint = 'Restart or reconnect the missing nodes in the playground'
 
 const hintsByCode = new Map([
   ['silent', 'Restart or reconnect it in the playground'],
   ['no-quorum', 'If this lasts, restart or reconnect nodes in the playground'],
+  ['bootstrap', bringBackHint],
+  ['ambiguous', bringBackHint],
+  ['ring-stalled', 'Wait until Corosync has excluded the node, which takes a few seconds'],
 ])
 
 /** Drops the problems that the playground causes on purpose, and replaces the hints that do not apply. */

@@ -137,11 +137,13 @@ export function recoverVotersHint(nodeids: readonly number[]): string {
  * Logs whether the replica can commit, both now and whenever Corosync goes down or the majority is lost or
  * regained. If the replica stops, it is up to the caller to log why.
  *
+ * @param describe puts an outage into words
  * @returns a function that stops the logging
  */
 export function logQuorum(
   replica: Pick<Replica, 'on' | 'status'>,
   write: (line: string, canCommit: boolean) => void,
+  describe: (status: ReplicaStatus) => string = describeOutage,
 ): () => void {
   let lastLine = ''
   let outageTimer: NodeJS.Timeout | undefined
@@ -157,7 +159,7 @@ export function logQuorum(
     outageTimer = setTimeout(() => {
       const { status } = replica
       const isBlocked = status.ended === null && !status.primary && status.catchingUp === null
-      if (isBlocked) logNow(describeOutage(status))
+      if (isBlocked) logNow(describe(status))
     }, loggedOutageMsMin).unref()
   }
 

@@ -32,7 +32,7 @@ const departureCauses: Readonly<Record<Departure['reason'], string>> = {
 export function recordReplica(
   replica: Replica,
   timeline: Timeline,
-  status: Pick<GroupStatus, 'share'>,
+  status: Pick<GroupStatus, 'share' | 'describeOutage'>,
 ): Unsubscribe {
   replica.on('warning', (warning) => timeline.record(toWarningEvent(warning)))
   replica.on('migrated', (migration) => timeline.record(toMigrationEvent(migration)))
@@ -50,8 +50,11 @@ export function recordReplica(
     recordViews(replica, timeline),
     replica.on('epoch', (epoch) => timeline.record(toRoundEvent(epoch))),
     recordVoterChanges(replica, timeline),
-    logQuorum(replica, (message, canCommit) =>
-      timeline.record({ kind: 'quorum', level: canCommit ? 'info' : 'warn', message }),
+    logQuorum(
+      replica,
+      (message, canCommit) =>
+        timeline.record({ kind: 'quorum', level: canCommit ? 'info' : 'warn', message }),
+      status.describeOutage,
     ),
   ]
 
