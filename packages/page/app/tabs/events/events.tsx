@@ -9,7 +9,7 @@ import { ErrorMessage, SearchField } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatClock, formatExactTime, formatRoughDuration } from '../../shared/format.ts'
 import { SubjectLinks } from '../../shared/problems.tsx'
-import { describeEvent, findEventSubjects } from '../../shared/subjects.ts'
+import { describeEvent, findEventSubjects, type Subject } from '../../shared/subjects.ts'
 
 /** Maximum number of events to keep. Older events are dropped. */
 const eventsMax = 1_000
@@ -34,9 +34,9 @@ export function Events(): JSX.Element {
     },
   )
 
-  const matchesFilter = ({ kind, level, message }: GroupEvent): boolean => {
-    if (isWarningsOnly && level !== 'warn') return false
-    return `${kind} ${message}`.toLowerCase().includes(search.trim().toLowerCase())
+  const matchesFilter = (event: GroupEvent): boolean => {
+    if (isWarningsOnly && event.level !== 'warn') return false
+    return readShownText(event).toLowerCase().includes(search.trim().toLowerCase())
   }
 
   const visibleEvents = events?.filter(matchesFilter) ?? []
@@ -44,7 +44,7 @@ export function Events(): JSX.Element {
   return (
     <div class="events">
       <div class="tools">
-        <SearchField label="Search in kinds and messages" text={search} onInput={setSearch} />
+        <SearchField label="Search in the events" text={search} onInput={setSearch} />
         <label>
           <input
             type="checkbox"
@@ -69,6 +69,14 @@ export function Events(): JSX.Element {
   )
 }
 
+const listSubjects = (event: GroupEvent): Subject[] => findEventSubjects(event, status.value?.node ?? 0)
+
+/** Returns the text that `EventItem` shows. */
+function readShownText(event: GroupEvent): string {
+  const links = listSubjects(event).map(({ title }) => title)
+  return [formatClock(event.timeMs), event.kind, describeEvent(event), ...links].join(' ')
+}
+
 interface EventItemProps {
   readonly event: GroupEvent
 
@@ -88,7 +96,7 @@ function EventItem({ event, gapMs }: EventItemProps): JSX.Element {
         <span class={level === 'warn' ? 'tag warn' : 'tag'}>{kind}</span>
         <span>
           {describeEvent(event)}
-          <SubjectLinks subjects={findEventSubjects(event, status.value?.node ?? 0)} />
+          <SubjectLinks subjects={listSubjects(event)} />
         </span>
         {gapMs > notableGapMs && <p class="hint">{`${formatRoughDuration(gapMs)} earlier:`}</p>}
       </div>
