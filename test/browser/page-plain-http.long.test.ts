@@ -20,7 +20,11 @@ test('it logs in with a token, and shows the group', async ({ browser }) => {
 
   await page.goto(`${group.url(1).replace('127.0.0.1', 'node.example')}/#token=${token}`)
 
-  is(await page.getByLabel('Node that serves this page').inputValue(), '1')
+  await page.getByText('All nodes are ready').waitFor()
+  is(
+    await page.getByLabel('Node that serves this page').locator(':checked').textContent(),
+    'node 1 (automatic)',
+  )
   is(await page.evaluate('isSecureContext'), false)
 })
 

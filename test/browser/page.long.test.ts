@@ -322,6 +322,7 @@ test('the page shows an alert while no node responds', async ({ show }) => {
 
   // This restarts the streams. They never become live.
   await page.getByRole('combobox', { name: 'Node that serves this page' }).selectOption('2')
+  await page.getByRole('button', { name: 'Use any node' }).click()
   await alert.waitFor()
 
   await page.unrouteAll()

@@ -1,10 +1,14 @@
 // State that the whole page shares: the group's status, the user's identity and permissions, and the notice.
 //
-// The page talks to one node at a time, the current node, and shows the group as that node sees it.
+// The page talks to one node at a time, the current node, and shows the group as that node sees it. It
+// moves to another node when the current one fails or loses its majority, unless the user has chosen a node.
+// The token and the choice last as long as the browser tab.
 
 import { computed, effect, signal } from '@preact/signals'
-import type { Identity, LiveSnapshot, NodeReport, ServiceError, Status } from '@quorate/client'
-import { isTemporary, Requests } from './requests.ts'
+import { type Identity, type LiveSnapshot, ServiceError, type Status } from '@quorate/client'
+import { NodeUrls } from './node-urls.ts'
+import { isTemporary, type NodeChoice, Requests, retryMs } from './requests.ts'
+import { parseToken } from './tokens.ts'
 
 export type Role = Identity['role']
 
@@ -19,14 +23,32 @@ const statusSilenceMs = 4_000
 /** How long the page may look for another node before it reports that it is disconnected. */
 const failoverGraceMs = 3_000
 
+/** An open node does not announce that it has started to ignore a token, so the page has to ask. */
+const identityPollIntervalMs = 5_000
+
 /** The nodes' URLs if a playground served this page, and empty if a node did. */
 export const playgroundUrls =
   document.querySelector<HTMLMetaElement>('meta[name=playground]')?.content.split(' ') ?? []
 
 const initialUrl = playgroundUrls[0] ?? new URL('.', location.href).href
 
-export const nodes = new Requests(initialUrl, sessionStorage.getItem(tokenStorageKey))
-nodes.setFallbacks(playgroundUrls)
+/** It contains the URL, because a proxy may serve the pages of several groups from one origin. */
+const choiceStorageKey = `quorate-node ${initialUrl}`
+
+const nodeUrls = new NodeUrls(initialUrl, playgroundUrls)
+
+export const nodes = new Requests(initialUrl, parseToken(sessionStorage.getItem(tokenStorageKey)))
+nodes.setFallbacks([initialUrl, ...playgroundUrls])
+nodes.choose(JSON.parse(sessionStorage.getItem(choiceStorageKey) ?? 'null'))
+
+effect(() => {
+  const choice = nodes.choice.value
+  if (choice === null) {
+    sessionStorage.removeItem(choiceStorageKey)
+  } else {
+    sessionStorage.setItem(choiceStorageKey, JSON.stringify(choice))
+  }
+})
 
 /** The latest status from the current node; `null` until the first one arrives. */
 export const status = signal<Status | null>(null)
@@ -34,11 +56,11 @@ export const status = signal<Status | null>(null)
 /** Wall-clock time according to the current node. */
 export const now = computed(() => status.value?.timeMs ?? Date.now())
 
-/** True while no node responds. */
-export const isDisconnected = signal(false)
+/** Set while no node sends its status. `rejection` is the reason that a node gave, if one responded at all. */
+export const disconnection = signal<{ readonly rejection: string | null } | null>(null)
 
 /** The user's identity; `undefined` until the first query for it settles, and `null` if that query failed. */
-const identity = signal<Identity | null | undefined>(undefined)
+export const identity = signal<Identity | null | undefined>(undefined)
 
 /** Explains why the user must enter a token; `null` while the nodes do not ask for one. */
 export const tokenPrompt = signal<string | null>(null)
@@ -68,14 +90,18 @@ export function followGroup(): void {
   const isLive = signal(false)
 
   effect(() => {
-    isDisconnected.value = false
-    if (isLive.value || !isFollowing.value) return undefined
+    // Reading the signal restarts the grace period when the user chooses another node.
+    void nodes.choice.value
 
-    const timer = setTimeout(() => {
-      isDisconnected.value = true
-    }, failoverGraceMs)
+    disconnection.value = null
+    return isLive.value || !isFollowing.value ? undefined : reportDisconnection()
+  })
 
-    return () => clearTimeout(timer)
+  effect(() => {
+    if (!isLive.value || !isFollowing.value) return undefined
+
+    const timer = setInterval(fetchIdentity, identityPollIntervalMs)
+    return () => clearInterval(timer)
   })
 
   const onSnapshot = (snapshot: LiveSnapshot<Status>, isFirst: boolean): void => {
@@ -94,37 +120,112 @@ export function followGroup(): void {
   })
 }
 
+/**
+ * Sets `disconnection` after the grace period, and keeps it up to date until the returned function is called.
+ * A stream does not tell why it cannot open, so this sends queries.
+ */
+function reportDisconnection(): () => void {
+  const controller = new AbortController()
+  let timer = setTimeout(update, failoverGraceMs)
+
+  async function update(): Promise<void> {
+    disconnection.value ??= { rejection: null }
+
+    const rejection = await nodes
+      .query(({ admin }) => admin.query.status, undefined, controller.signal)
+      .then(
+        () => null,
+        ({ cause }) => (cause instanceof ServiceError ? cause.message : null),
+      )
+    if (controller.signal.aborted) return
+
+    disconnection.value = { rejection }
+    timer = setTimeout(update, retryMs)
+  }
+
+  return () => {
+    clearTimeout(timer)
+    controller.abort()
+  }
+}
+
 function applyStatus(report: Status, senderUrl: string): void {
   const previous = status.peek()
   if (previous !== null && previous.node !== report.node) {
     notice.value = `The page now uses node ${report.node}.`
   }
 
+  nodeUrls.record(report, senderUrl)
   status.value = report
 
   nodes.switchTo(senderUrl)
-  nodes.setFallbacks(listFallbackUrls(report))
-  if (!report.quorum) void nodes.switchToMajority()
+  nodes.setFallbacks(nodeUrls.listFallbacks(report))
+
+  const choice = nodes.choice.peek()
+  if (choice !== null) {
+    if (choice.node !== report.node) chooseOtherUrl(choice)
+    return
+  }
+  if (report.quorum) return
+
+  // A user who opens the address of a node without a majority wants to see that node.
+  const isOpenedNode = previous === null && senderUrl === initialUrl && playgroundUrls.length === 0
+  if (isOpenedNode) {
+    chooseNode(report.node)
+  } else {
+    void nodes.switchToMajority()
+  }
 }
 
-/** Returns the URLs of the other nodes, with the ready nodes first. */
-function listFallbackUrls(report: Status): string[] {
-  const otherNodes = report.nodes.filter(({ node, url }) => node !== report.node && url !== null)
-  const rank = ({ state }: NodeReport): number => (state === 'ready' ? 0 : 1)
-  return otherNodes.sort((a, b) => rank(a) - rank(b)).map(({ url }) => `${url}`)
+/** Handles a response from another node than the chosen one, as when its URL leads to a load balancer. */
+function chooseOtherUrl({ node, url }: NodeChoice): void {
+  if (canChooseNode(node) && nodeUrls.find(node) !== url) {
+    chooseNode(node)
+    return
+  }
+
+  chooseNode(null)
+  notice.value = `The page cannot stay with node ${node}, because another node responds at ${url}.`
+}
+
+/** Returns whether the page knows a URL of this node to which it may send the token. */
+export function canChooseNode(node: number): boolean {
+  const url = nodeUrls.find(node)
+  return url !== undefined && nodes.canUse(url)
+}
+
+/** Makes the page use only this node, or any node if it is `null`. */
+export function chooseNode(node: number | null): void {
+  if (node === null) {
+    nodes.choose(null)
+    return
+  }
+
+  const url = nodeUrls.find(node)
+  if (url !== undefined) nodes.choose({ node, url })
 }
 
 function fetchIdentity(): void {
+  const token = nodes.token.peek()
   const request = nodes.query(({ admin }) => admin.query.identity, undefined)
+
   void request.then(
     (response) => {
-      identity.value = response
+      if (token === nodes.token.peek()) applyIdentity(response)
     },
     () => {
       // Without an identity, the page offers every action and leaves it to the nodes to deny access.
       identity.value ??= null
     },
   )
+}
+
+/** Records whose token the page uses. Only a token that a node has confirmed survives a reload. */
+function applyIdentity(confirmed: Identity): void {
+  const token = nodes.token.peek()
+  if (confirmed.isProven && token !== null) sessionStorage.setItem(tokenStorageKey, token)
+
+  if (JSON.stringify(confirmed) !== JSON.stringify(identity.peek())) identity.value = confirmed
 }
 
 function showRejection(error: ServiceError): void {
@@ -135,20 +236,56 @@ function showRejection(error: ServiceError): void {
   }
 }
 
-/** Authenticates with `token` until the browser tab is closed. */
-export function enterToken(token: string): void {
-  sessionStorage.setItem(tokenStorageKey, token)
+/** Switches to a token if the nodes know it. Otherwise, it changes nothing and returns the reason. */
+export async function signIn(text: string): Promise<string | null> {
+  const token = parseToken(text)
+  if (token === null) return 'This is not a token. A token has no spaces, and only ASCII characters.'
+
+  try {
+    const owner = await nodes.identify(token)
+    if (!owner.isProven) return 'The token is unknown, has expired, or was revoked.'
+
+    switchToken(token)
+    applyIdentity(owner)
+    return null
+  } catch (error) {
+    if (error instanceof ServiceError) return error.message
+    throw error
+  }
+}
+
+/** Forgets the token, and reloads the page to drop all data that it has read with that token. */
+export function signOut(): void {
+  sessionStorage.removeItem(tokenStorageKey)
+  switchToken(null)
+  identity.value = undefined
+  location.reload()
+}
+
+function switchToken(token: string | null): void {
+  // The previous identity says nothing about the new token.
+  if (identity.peek()) identity.value = null
+
   nodes.authenticate(token)
   tokenPrompt.value = null
 }
 
-/** Uses and removes the token in an address ending in `#token=…`, as printed by `quorate serve --dev`. */
+/**
+ * Uses and removes the token in an address ending in `#token=…`, as printed by `quorate serve --dev`. It does
+ * not wait for the nodes to confirm the token, because a playground needs it even while they are down.
+ */
 function consumeAddressToken(): void {
-  const token = /^#token=(.+)$/.exec(location.hash)?.[1]
-  if (token === undefined) return
+  const text = /^#token=(.+)$/.exec(location.hash)?.[1]
+  if (text === undefined) return
 
   history.replaceState(null, '', '#/')
-  enterToken(token)
+
+  const token = parseToken(text)
+  if (token === null) {
+    notice.value = 'The link contains no valid token.'
+  } else {
+    switchToken(token)
+  }
 }
 
 addEventListener('hashchange', consumeAddressToken)
@@ -159,6 +296,9 @@ consumeAddressToken()
  * request.
  */
 export const isUserUnknown = computed(() => identity.value?.isProven === false)
+
+/** True if the nodes admit everybody, and therefore accept a token that is not valid. */
+export const isTokenIgnored = computed(() => isUserUnknown.value && nodes.token.value !== null)
 
 /** True once the page knows which actions to offer. Until then, its requests might be rejected. */
 export const isIdentified = computed(() => identity.value !== undefined)

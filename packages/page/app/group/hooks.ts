@@ -20,12 +20,13 @@ export interface Fetched<T> {
 interface LoadRequest {
   readonly inputJson: string
   readonly refreshKey: unknown
+  readonly nodeUrl: string
   isPending: boolean
 }
 
 /**
- * Returns the result of a query. The query runs again when the input or `refreshKey` changes, and after a
- * temporary error. An error leaves the earlier data in place.
+ * Returns the result of a query. The query runs again when the input or `refreshKey` changes, at
+ * another node, and after a temporary error. An error leaves the earlier data in place.
  *
  * @param query must select the same query in every render
  * @param input the query's input, or `null` to send no request
@@ -87,15 +88,17 @@ export function useLoader<Input, T>(
 
 /**
  * Returns the same object in every render until a new request is due. A new input replaces the request
- * immediately. A new refresh key waits for the pending response, because frequent changes would otherwise
- * abort every request.
+ * immediately. A new refresh key or node waits for the pending response, because frequent changes would
+ * otherwise abort every request.
  */
 function useLoadRequest(inputJson: string, refreshKey: unknown): LoadRequest {
-  const latest = useRef<LoadRequest>({ inputJson, refreshKey, isPending: true })
+  const nodeUrl = nodes.url.value
+  const next = { inputJson, refreshKey, nodeUrl, isPending: true }
+  const latest = useRef<LoadRequest>(next)
 
   const hasNewInput = latest.current.inputJson !== inputJson
-  const isRefreshDue = !latest.current.isPending && latest.current.refreshKey !== refreshKey
-  if (hasNewInput || isRefreshDue) latest.current = { inputJson, refreshKey, isPending: true }
+  const isOutdated = latest.current.refreshKey !== refreshKey || latest.current.nodeUrl !== nodeUrl
+  if (hasNewInput || (isOutdated && !latest.current.isPending)) latest.current = next
 
   return latest.current
 }

@@ -9,6 +9,7 @@ import { createStandIn } from '@quorate/test-support/stand-in'
 import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
 import { Requests } from './requests.ts'
+import { parseToken } from './tokens.ts'
 
 type Responder = (response: ServerResponse) => unknown
 
@@ -237,6 +238,85 @@ test('any other page keeps its token from nodes on other hosts without TLS', asy
 
   equal([code, requests.url.value], ['unavailable', a])
   equal(new Set(requested), new Set(['a/queries/store/get']))
+})
+
+test('a chosen node gets all requests, even if it is dead or has no majority', async () => {
+  for (const [failing, message] of [
+    [dead, 'Node 2 does not respond.'],
+    [rejectWith(503, 'no-quorum'), 'no-quorum!'],
+  ] as const) {
+    const { requests, requested, a, b } = await startNodes({
+      a: [succeedWith({ quorum: true })],
+      b: [failing],
+    })
+    requests.setFallbacks([a, b])
+    requests.choose({ node: 2, url: b })
+
+    const unsubscribe = follow(requests, () => {})
+    const errors = await Promise.all([get(requests), put(requests)].map(catchError))
+    await requests.switchToMajority()
+    requests.switchTo(a)
+    unsubscribe()
+
+    equal(
+      errors.map((error) => error.message),
+      [message, message],
+    )
+    equal(
+      requested.filter((path) => path.startsWith('a')),
+      [],
+    )
+    is(requests.url.value, b)
+  }
+})
+
+test('the page fails over again once the user has given up their choice', async () => {
+  const { requests, a } = await startNodes({ a: [dead], b: [succeedWith('from b')] })
+  requests.choose({ node: 1, url: a })
+
+  requests.choose(null)
+
+  is(await get(requests), 'from b')
+})
+
+test('neither a choice nor the check of a new token exposes a token to a node without TLS', async () => {
+  const { requests, requested, a, b } = await startNodes({ a: [dead], b: [succeedWith({})] })
+  const exposed = { node: 2, url: toRemoteUrl(b) }
+  requests.setFallbacks([exposed.url])
+  requests.choose(exposed)
+
+  await catchError(requests.identify('secret'))
+  requests.authenticate('secret')
+  requests.choose(exposed)
+  await catchError(get(requests))
+
+  equal([requests.choice.value, requests.url.value], [null, a])
+  equal(
+    requested.filter((path) => path.startsWith('b')),
+    [],
+  )
+})
+
+test('the check of a token does not change the token in use', async () => {
+  const { requests } = await startNodes({ a: [rejectWith(401, 'unauthorized')], b: [dead] })
+  requests.authenticate('old')
+
+  const { code } = await catchError(requests.identify('new'))
+
+  equal([code, requests.token.value], ['unauthorized', 'old'])
+})
+
+test('pasted text either yields a token that the client accepts, or none', async () => {
+  const { requests } = await startNodes({ a: [succeedWith('from a')], b: [dead] })
+
+  for (const text of ['', 'two words', 'one\ntwo', 'quorate_…', 'x'.repeat(16_001)]) {
+    is(parseToken(text), null)
+  }
+
+  for (const text of ['secret', ' secret\n', 'Bearer secret']) {
+    requests.authenticate(parseToken(text))
+    equal([requests.token.value, await get(requests)], ['secret', 'from a'])
+  }
 })
 
 test.run()

@@ -1,9 +1,10 @@
 // Sends the page's requests and opens its streams. Each of them starts at the current node, and
 // `@quorate/client` fails over to the fallback nodes if necessary. The node that responds to a request
-// becomes the new current node.
+// becomes the new current node. While the user has chosen a node, there is no failover.
 
 import { effect, signal, untracked } from '@preact/signals'
 import {
+  type Identity,
   type JobsOperations,
   type Live,
   type LiveSnapshot,
@@ -39,6 +40,12 @@ export type Query<Input, Result> = (
 
 /** Selects a live value, as in `({ jobs }) => jobs.live.output`. */
 export type Watch<Input, Value> = (clients: Clients) => (input: Input) => Live<Value>
+
+/** A node that the user has chosen. */
+export interface NodeChoice {
+  readonly node: number
+  readonly url: string
+}
 
 interface CallOptions {
   readonly isCommand: boolean
@@ -77,6 +84,9 @@ export class Requests {
 
   /** The user's access token. */
   readonly token
+
+  /** The only node that may receive requests; `null` while the page may use any node. */
+  readonly choice = signal<NodeChoice | null>(null)
 
   /** URL of the node that served the page, or of a playground's first node. */
   readonly #initialUrl: string
@@ -119,9 +129,18 @@ export class Requests {
     if (this.#listUrls().some((url) => !knownUrls.includes(url))) this.#restartStreams()
   }
 
-  /** Sends all further requests to this node, and restarts all streams there. */
+  /** Sends all further requests to this node alone, whatever happens to it. `null` allows any node again. */
+  choose(choice: NodeChoice | null): void {
+    if (choice !== null && !this.canUse(choice.url)) return
+
+    this.choice.value = choice
+    if (choice !== null) this.url.value = choice.url
+    this.#restartStreams()
+  }
+
+  /** Makes this node the current one, and restarts all streams there, unless the user has chosen a node. */
   switchTo(url: string): void {
-    if (url === this.url.peek() || !this.canUse(url)) return
+    if (this.choice.peek() !== null || url === this.url.peek() || !this.canUse(url)) return
 
     this.url.value = url
     this.#restartStreams()
@@ -139,13 +158,33 @@ export class Requests {
     if (found !== null && this.url.peek() === startUrl) this.switchTo(found.node.url)
   }
 
-  /** Sends this token with all further requests, and restarts all streams with it. */
-  authenticate(token: string): void {
-    this.token.value = token
-    if (!this.canUse(this.url.peek())) this.url.value = this.#initialUrl
+  /**
+   * Asks the nodes whose token this is, without affecting any other request.
+   *
+   * @throws {ServiceError} in the same cases as `query`
+   */
+  async identify(token: string): Promise<Identity> {
+    const trial = new Requests(this.#initialUrl, token)
+    trial.setFallbacks(this.#fallbackUrls)
+    trial.switchTo(this.url.peek())
+    trial.choose(this.choice.peek())
 
-    for (const connection of this.#connections.values()) connection.reconnect()
-    this.#connections.clear()
+    try {
+      return await trial.query(({ admin }) => admin.query.identity, undefined)
+    } finally {
+      trial.#disconnect()
+    }
+  }
+
+  /** Sends this token, or none, with all further requests, and restarts all streams with it. */
+  authenticate(token: string | null): void {
+    this.token.value = token
+    if (!this.canUse(this.url.peek())) {
+      this.choice.value = null
+      this.url.value = this.#initialUrl
+    }
+
+    this.#disconnect()
     this.#restartStreams()
   }
 
@@ -218,6 +257,7 @@ export class Requests {
   async #call<Result>(call: Call<Result>, options: CallOptions): Promise<Result> {
     const { isCommand, pinnedUrl } = options
     const startUrl = this.url.peek()
+    const choice = this.choice.peek()
     const urls = pinnedUrl === undefined ? this.#listUrls() : [pinnedUrl]
     const nodes = this.#openNodes({ deadlineMs: isCommand ? responseTimeoutMs : 0 }, urls)
 
@@ -234,8 +274,13 @@ export class Requests {
       if (!(error instanceof ServiceError)) throw error
 
       if (error.code !== 'unavailable') switchToResponder()
-      throw toUserError(error, options)
+      throw toUserError(error, options, choice)
     }
+  }
+
+  #disconnect(): void {
+    for (const connection of this.#connections.values()) connection.reconnect()
+    this.#connections.clear()
   }
 
   #restartStreams(): void {
@@ -243,7 +288,8 @@ export class Requests {
   }
 
   #listUrls(): string[] {
-    return [...new Set([this.url.peek(), ...this.#fallbackUrls])].filter((url) => this.canUse(url))
+    const fallbackUrls = this.choice.peek() === null ? this.#fallbackUrls : []
+    return [...new Set([this.url.peek(), ...fallbackUrls])].filter((url) => this.canUse(url))
   }
 
   #ensureConnection(url: string): Node {
@@ -266,7 +312,11 @@ export class Requests {
 }
 
 /** Replaces the client's node-by-node account of a failure with a short message for the user. */
-function toUserError(error: ServiceError, { isCommand, pinnedUrl }: CallOptions): ServiceError {
+function toUserError(
+  error: ServiceError,
+  { isCommand, pinnedUrl }: CallOptions,
+  choice: NodeChoice | null,
+): ServiceError {
   const { code, outcome, cause } = error
   const withMessage = (message: string): ServiceError => new ServiceError(code, message, { outcome, cause })
 
@@ -279,5 +329,6 @@ function toUserError(error: ServiceError, { isCommand, pinnedUrl }: CallOptions)
 
   if (cause instanceof ServiceError) return withMessage(cause.message)
   if (pinnedUrl !== undefined) return withMessage(`The node does not respond at ${pinnedUrl}.`)
+  if (choice !== null) return withMessage(`Node ${choice.node} does not respond.`)
   return withMessage('No node responds.')
 }

@@ -4,12 +4,13 @@
 import type { JobDetails, JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import { allowedPrefixes, enterToken, isRestricted, isUserUnknown, nodes } from '../../group/group.ts'
+import { allowedPrefixes, isRestricted, isUserUnknown, nodes } from '../../group/group.ts'
 import { useCommand, useQuery } from '../../group/hooks.ts'
 import { linkInTab, linkTo, navigate } from '../../shared/address.ts'
 import { EditConflict, EditorForm, ErrorMessage, RoleButton } from '../../shared/components.tsx'
 import { type FormDraft, useDraft } from '../../shared/drafts.tsx'
 import { browserTimeZone } from '../../shared/format.ts'
+import { TokenEntry } from '../../shared/token-entry.tsx'
 import {
   buildSpec,
   type FieldValues,
@@ -257,8 +258,6 @@ function validate(base: JobSpec, inputs: FieldValues, { schedule, work }: JobDra
 
 /** Asks for a token, because an unknown user may only save jobs with a handler. */
 function UnknownUser(): JSX.Element {
-  const [token, setToken] = useState('')
-
   return (
     <div class="conflict" role="alert">
       <p>
@@ -270,16 +269,7 @@ function UnknownUser(): JSX.Element {
         Open the address that <code>npm start</code> or <code>quorate serve --dev</code> has printed, which
         ends with <code>#token=…</code>, or enter that token here:
       </p>
-      <input
-        type="password"
-        aria-label="Token"
-        autocomplete="off"
-        value={token}
-        onInput={({ currentTarget }) => setToken(currentTarget.value)}
-      />{' '}
-      <button type="button" disabled={token === ''} onClick={() => enterToken(token.trim())}>
-        Continue
-      </button>
+      <TokenEntry />
       <p class="hint">
         Nodes without tokens accept jobs with a command or an HTTP request only from <code>quorate job</code>,
         started as root on a host of the group.
