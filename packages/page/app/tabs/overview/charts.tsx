@@ -3,9 +3,9 @@
 
 import type { Sample, Status } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { isPageVisible, nodes, status } from '../../group/group.ts'
+import { isPageVisible, status } from '../../group/group.ts'
 import { useQuery } from '../../group/hooks.ts'
 import {
   formatClock,
@@ -16,6 +16,7 @@ import {
   secondMs,
 } from '../../shared/format.ts'
 import { scheme } from '../../shared/theme.ts'
+import { type ChartSample, findLoneValues, listLineValues, markMissingSamples } from './gaps.ts'
 
 const historyMs = 10 * minuteMs
 
@@ -26,7 +27,8 @@ const secondsPerMinute = 60
 const headroomFactor = 1.1
 
 export function Charts(): JSX.Element {
-  const samples = useSamples()
+  const measured = useSamples()
+  const samples = useMemo(() => markMissingSamples(measured), [measured])
 
   return (
     <>
@@ -52,8 +54,7 @@ const latencyLines: readonly Line[] = [
 
 function useSamples(): readonly Sample[] {
   // A hidden page receives no reports, so it fetches the history again when it becomes visible.
-  const refreshKey = `${nodes.url.value} ${isPageVisible.value}`
-  const { data } = useQuery(({ admin }) => admin.query.load, undefined, refreshKey)
+  const { data } = useQuery(({ admin }) => admin.query.load, undefined, isPageVisible.value)
   const [samples, setSamples] = useState<readonly Sample[]>([])
   useEffect(() => setSamples(data ?? []), [data])
 
@@ -71,11 +72,14 @@ function toSample(groupStatus: Status): Sample | null {
   const report = groupStatus.nodes.find(({ node }) => node === groupStatus.node)
   if (report === undefined) return null
 
+  // A report repeats the last latency for some seconds, which would hide the start of an outage.
+  const latencyMs = groupStatus.quorum ? report.latencyMs : null
+
   return {
     timeMs: groupStatus.timeMs,
     commitsPerSecond: report.commitsPerSecond,
-    p50: report.latencyMs?.p50 ?? null,
-    p99: report.latencyMs?.p99 ?? null,
+    p50: latencyMs?.p50 ?? null,
+    p99: latencyMs?.p99 ?? null,
   }
 }
 
@@ -96,12 +100,12 @@ interface Line {
   /** The CSS custom property for the area below the line, if that is filled. */
   readonly fill?: string
 
-  read(sample: Sample): number | null
+  read(sample: ChartSample): number | null
 }
 
 interface ChartProps {
   readonly title: string
-  readonly samples: readonly Sample[]
+  readonly samples: readonly ChartSample[]
   readonly lines: readonly Line[]
   format(value: number): string
 }
@@ -113,7 +117,7 @@ function usePlot({ samples, lines, format }: ChartProps) {
   const [hoveredIndex, setHoveredIndex] = useState<number | null>(null)
 
   const times = samples.map(({ timeMs }) => timeMs / secondMs)
-  const data = [times, ...lines.map(({ read }) => samples.map(read))] as uPlot.AlignedData
+  const data = [times, ...lines.map(({ read }) => listLineValues(samples, read))] as uPlot.AlignedData
   const latestData = useRef(data)
   latestData.current = data
 
@@ -176,6 +180,8 @@ function formatTimeLabels(times: readonly number[], stepSeconds: number): string
   return times.map((seconds) => format(seconds * secondMs))
 }
 
+const listDots = ({ data }: uPlot, series: number): number[] => findLoneValues(data[series] ?? [])
+
 function buildPlotOptions(
   element: HTMLElement,
   lines: readonly Line[],
@@ -218,10 +224,7 @@ function buildPlotOptions(
         stroke: resolveColor(stroke),
         ...(fill !== undefined && { fill: resolveColor(fill) }),
         width: 1.5,
-        points: { show: false },
-        // An idle group has no latency in most seconds. Without this option, there would only be dots and
-        // short lines.
-        spanGaps: true,
+        points: { show: false, size: 3, filter: listDots },
       })),
     ],
   }
