@@ -1,4 +1,5 @@
-// `npm run recording` records docs/images/playground.gif for the README: a node is wiped, and rejoins.
+// `npm run recording` records docs/images/playground.gif for the README: an isolated node rejects a write,
+// is wiped, and rejoins.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -10,10 +11,10 @@ import { chromium, type Page } from 'playwright-core'
 
 const file = 'docs/images/playground.gif'
 const frameMs = 200
-const viewport = { width: 1000, height: 800 }
+const viewport = { width: 1000, height: 900 }
 
 /** Time for which the animation shows each stage. */
-const stageMs = 4_000
+const stageMs = 3_000
 
 async function play(page: Page): Promise<void> {
   const node = page.getByRole('region', { name: 'Node 3' })
@@ -21,7 +22,14 @@ async function play(page: Page): Promise<void> {
 
   await page.waitForTimeout(stageMs)
 
+  await click('Isolate')
+  await node.getByText('behind').waitFor()
+  await click('Write')
+  await node.getByText('Rejected').waitFor()
+  await page.waitForTimeout(stageMs)
+
   await click('Wipe')
+  await click('Reconnect')
   await page.waitForTimeout(stageMs)
 
   await click('Restart')
@@ -44,7 +52,7 @@ async function record(address: string, folder: string): Promise<string[]> {
   })
 
   const columns = (await page.locator('.columns').boundingBox()) as { y: number; height: number }
-  const margin = { top: 40, bottom: 10 }
+  const margin = { top: 76, bottom: 10 }
   const clip = {
     x: 0,
     y: columns.y - margin.top,

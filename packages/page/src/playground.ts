@@ -28,6 +28,12 @@ export interface PlaygroundReport {
   /** True while the replica is part of a majority. */
   readonly isPrimary: boolean
 
+  /** True if its last round found that the replica cannot continue with the nodes that it reaches. */
+  readonly isBlocked: boolean
+
+  /** True if the replica has neither a state nor a log, as after a wipe. */
+  readonly isEmpty: boolean
+
   /** Index of the last applied entry. */
   readonly applied: number
 
@@ -55,6 +61,9 @@ export interface PlaygroundReport {
 
   /** Effective values of the group's integer settings, by CMAP key. */
   readonly settings: Readonly<Record<string, number>>
+
+  /** The reasons why the node ignores values in its own CMAP, by key. */
+  readonly rejections: Readonly<Record<string, string>>
 }
 
 /** A node and its current faults. */

@@ -13,7 +13,7 @@ test('--once prints the tour as text and exits with 0', async () => {
 
   is(code, 0)
   match(stdout, /^.*simulated.*\n\n1\. Write a key\n.* as entry \d+, and committed/)
-  match(stdout, /Node 3 is alone/)
+  match(stdout, /Node 3 is alone.*has just rejected/)
   match(stdout, /formed ring \S+ of nodes 1, 2, 3\n.* round: .* transfer: Node 3 .* from node [12]/s)
   match(stdout, /All three digests are equal again\./)
   match(stdout, /settings: .*locks\.ttlMsMax.*\n.* on all three nodes\.\n\n$/)

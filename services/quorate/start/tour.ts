@@ -5,7 +5,7 @@
 // on the page while the sample load runs, so it must not mention a current index or digest.
 
 import { addAbortListener } from 'node:events'
-import { StoreClient } from '@quorate/client'
+import { ServiceError, StoreClient } from '@quorate/client'
 import { formatBytes } from '@quorate/client/internal'
 import type { Playground, TourStep } from '@quorate/server/internal/playground'
 
@@ -57,10 +57,29 @@ async function isolateNode(playground: Playground): Promise<string> {
     ([node1, , node3]) => (node1?.applied ?? 0) > (node3?.applied ?? 0),
   )
 
+  if (!(await isRejectedByNode3(playground))) {
+    return 'Node 3 was reconnected or crashed before it could reject a write. Isolate it, and try a write there.'
+  }
+
   return (
     'Nodes 1 and 2 are a majority and keep committing. ' +
-    'Node 3 is alone, so it rejects writes and falls behind.'
+    'Node 3 is alone, so it falls behind, and has just rejected "put greeting = Goodbye".'
   )
+}
+
+/** Sends a write to node 3 only, and returns whether the node rejected it for lack of a majority. */
+async function isRejectedByNode3({ stage, signal }: Playground): Promise<boolean> {
+  const urls = [stage.url(3)]
+  await using client = new StoreClient({ urls, deadlineMs: 0, responseTimeoutMs: writeDeadlineMs })
+  using _abortListener = addAbortListener(signal, () => void client.close())
+
+  try {
+    await client.put('greeting', 'Goodbye')
+    return false
+  } catch (error) {
+    if (!(error instanceof ServiceError) || signal.aborted) throw error
+    return error.cause instanceof ServiceError && error.cause.code === 'no-quorum'
+  }
 }
 
 async function wipeNode(playground: Playground): Promise<string> {

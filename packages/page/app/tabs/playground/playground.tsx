@@ -4,7 +4,6 @@
 
 import { formatBytes } from '@quorate/client/internal'
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
 import type {
   PlaygroundEntry,
   PlaygroundNode,
@@ -12,73 +11,14 @@ import type {
   PlaygroundState,
   PlaygroundStep,
 } from '../../../src/playground.ts'
-import { isPageVisible, nodes } from '../../group/group.ts'
 import { formatEntryLine } from '../log/entry-line.ts'
+import { CmapForm } from './cmap-form.tsx'
+import { describeGroup, describeNode } from './conditions.ts'
+import { Situation, summarizeSituation, usePlaygroundState, useRequest } from './requests.tsx'
+import { Write } from './write.tsx'
 
 const logRowsMax = 10
 const eventRowsMax = 4
-const uint32Max = 2 ** 32 - 1
-
-function buildUrl(path: string, extraQuery = ''): string {
-  const token = encodeURIComponent(nodes.token.value ?? '')
-  return `playground/${path}?token=${token}${extraQuery}`
-}
-
-/** Sends requests to the playground's server. `failure` renders the last request's error, if it had one. */
-function useRequest() {
-  const [state, setState] = useState({ isRunning: false, error: '' })
-
-  async function send(path: string, input: object = {}): Promise<void> {
-    setState({ isRunning: true, error: '' })
-
-    const init = {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(input),
-    }
-
-    const error = await fetch(buildUrl(path), init).then(readError, () => 'The playground does not respond.')
-    setState({ isRunning: false, error })
-  }
-
-  const failure = state.error && (
-    <p class="failure" role="alert">
-      {state.error}
-    </p>
-  )
-
-  return { isRunning: state.isRunning, failure, send }
-}
-
-/** Returns the response's error message, which is empty on success. */
-async function readError(response: Response): Promise<string> {
-  if (response.ok) return ''
-
-  const body = await response.json()
-  return body.error.message
-}
-
-/** Follows the playground's state: `null` until the first event and `lost` while the stream is broken. */
-function usePlaygroundState() {
-  const [state, setState] = useState<PlaygroundState | 'lost' | null>(null)
-  const [prefersSlow, setIsSlow] = useState<boolean>()
-
-  // Without a tour, this is a developer's service, whose requests should not be slow by default.
-  const hasTour = state !== null && state !== 'lost' && state.tour.length > 0
-  const isSlow = prefersSlow ?? hasTour
-  const url = isPageVisible.value ? buildUrl('events', `&slow=${isSlow}`) : null
-
-  useEffect(() => {
-    if (url === null) return undefined
-
-    const events = new EventSource(url)
-    events.onmessage = ({ data }) => setState(JSON.parse(data))
-    events.onerror = () => setState('lost')
-    return () => events.close()
-  }, [url])
-
-  return { state, isSlow, setIsSlow }
-}
 
 /** Facts about the whole group that every node's column needs. */
 interface GroupSummary extends Pick<PlaygroundState, 'agreement'> {
@@ -87,8 +27,6 @@ interface GroupSummary extends Pick<PlaygroundState, 'agreement'> {
 
   /** The entries to list, newest first. All columns list the same entries, so that their rows line up. */
   readonly rowIndexes: readonly number[]
-
-  readonly hasMajority: boolean
 }
 
 function summarizeGroup(state: PlaygroundState): GroupSummary {
@@ -99,8 +37,7 @@ function summarizeGroup(state: PlaygroundState): GroupSummary {
   const listedEntries = longestLog.filter(({ isHousekeeping }) => !isHousekeeping).slice(-logRowsMax)
   const rowIndexes = listedEntries.map(({ index }) => index).reverse()
 
-  const connectedNodes = state.nodes.filter(({ report, isIsolated }) => report && !isIsolated)
-  return { lastIndex, rowIndexes, hasMajority: connectedNodes.length > 1, agreement: state.agreement }
+  return { lastIndex, rowIndexes, agreement: state.agreement }
 }
 
 export function Playground(): JSX.Element | null {
@@ -116,34 +53,41 @@ export function Playground(): JSX.Element | null {
   }
 
   const group = summarizeGroup(state)
+  const condition = describeGroup(state.nodes)
 
   return (
-    <div class="playground">
-      {state.tour.length > 0 && <Tour steps={state.tour} />}
-      {state.hasDiverged && (
-        <p class="panel failure" role="alert">
-          The nodes have different states after the same entry. A reducer is not deterministic.
+    <Situation.Provider value={summarizeSituation(state)}>
+      <div class="playground">
+        {state.tour.length > 0 && <Tour steps={state.tour} />}
+        {state.hasDiverged && (
+          <p class="panel failure" role="alert">
+            The nodes have different states after the same entry. A reducer is not deterministic.
+          </p>
+        )}
+        <div class="caption">
+          <h2>One log on three nodes, {stageLabels[state.stage]}</h2>
+          <span>
+            <i class="delivered" /> delivered <i class="committed" /> committed
+          </span>
+          <label title="While this tab is open, each disk write takes half a second, and transfers are throttled">
+            <input type="checkbox" checked={isSlow} onChange={() => setIsSlow(!isSlow)} /> Slow motion
+          </label>
+        </div>
+        <p class={`advice ${condition.level}`} role="status" aria-label="State of the group">
+          {condition.text}
         </p>
-      )}
-      <div class="caption">
-        <h2>One log on three nodes, {stageLabels[state.stage]}</h2>
-        <span>
-          <i class="delivered" /> delivered <i class="committed" /> committed
-        </span>
-        <label title="While this tab is open, each disk write takes half a second, and transfers are throttled">
-          <input type="checkbox" checked={isSlow} onChange={() => setIsSlow(!isSlow)} /> Slow motion
-        </label>
+        <div class="columns">
+          {state.nodes.map((member) => (
+            <NodeColumn key={member.node} member={member} group={group} />
+          ))}
+        </div>
+        <p class="hint">
+          The logs skip housekeeping, such as renewals of sessions. A digest is a hash of a node's whole
+          state.
+        </p>
+        <CmapForm nodes={state.nodes} />
       </div>
-      <div class="columns">
-        {state.nodes.map((member) => (
-          <NodeColumn key={member.node} member={member} group={group} />
-        ))}
-      </div>
-      <p class="hint">
-        The logs skip housekeeping, such as renewals of sessions. A digest is a hash of a node's whole state.
-      </p>
-      <CmapForm nodes={state.nodes} />
-    </div>
+    </Situation.Provider>
   )
 }
 
@@ -179,23 +123,6 @@ function Tour({ steps }: { readonly steps: readonly PlaygroundStep[] }): JSX.Ele
   )
 }
 
-interface NodeCondition {
-  readonly level: 'good' | 'warn' | 'bad'
-  readonly text: string
-}
-
-function describeNode({ process, isIsolated, report }: PlaygroundNode, group: GroupSummary): NodeCondition {
-  if (report === null) {
-    if (process === 'starting') return { level: 'warn', text: process }
-    return { level: 'bad', text: process === 'running' ? 'exited' : process }
-  }
-
-  if (isIsolated) return { level: 'bad', text: 'isolated' }
-  if (report.transfer !== null) return { level: 'warn', text: 'catching up' }
-  if (report.isPrimary) return { level: 'good', text: 'in the majority' }
-  return { level: 'warn', text: group.hasMajority ? 'in a round' : 'no majority' }
-}
-
 const diskDescriptions: Readonly<Record<string, string>> = {
   wiped: 'Its disk is empty',
   crashed: 'Its log is on its disk',
@@ -211,7 +138,7 @@ interface NodeColumnProps {
 
 function NodeColumn({ member, group }: NodeColumnProps): JSX.Element {
   const { node, report } = member
-  const { level, text } = describeNode(member, group)
+  const { level, text } = describeNode(member)
   const recentEvents = report?.events.slice(-eventRowsMax).reverse()
 
   return (
@@ -220,6 +147,7 @@ function NodeColumn({ member, group }: NodeColumnProps): JSX.Element {
         Node {node} <span class="condition">{text}</span>
       </h3>
       <FaultButtons {...member} />
+      <Write node={node} />
       <ol class="entries" aria-label="Log, newest entry first">
         {group.rowIndexes.map((index) => (
           <Entry key={index} index={index} entry={report?.entries.find((entry) => entry.index === index)} />
@@ -327,65 +255,4 @@ function summarizeEntry({ name: fullName, input, count }: PlaygroundEntry): stri
 
   const line = formatEntryLine({ kind: 'command', service, name, input, outcome: 'done', detail: null })
   return count > 1 ? `${line} (and ${count - 1} more)` : line
-}
-
-/** Sets a key in one node's CMAP, Corosync's configuration map, and shows the value that each node uses. */
-function CmapForm({ nodes: members }: Pick<PlaygroundState, 'nodes'>): JSX.Element | null {
-  const { isRunning, failure, send } = useRequest()
-  const [chosenKey, setChosenKey] = useState('quorate.locks.ttlMsMax')
-
-  const majorityReport = members.find(({ report }) => report?.isPrimary)?.report
-  const keys = Object.keys(majorityReport?.settings ?? {})
-  const key = keys.includes(chosenKey) ? chosenKey : keys[0]
-  if (key === undefined) return null
-
-  return (
-    <form
-      class="panel cmap"
-      aria-label="CMAP"
-      onSubmit={(event) => {
-        event.preventDefault()
-        const fields = new FormData(event.currentTarget)
-        void send(`nodes/${fields.get('node')}/cmap`, { key, value: Number(fields.get('value')) })
-      }}
-    >
-      <h2>Change a key in the CMAP of</h2>
-      <select name="node" aria-label="Node">
-        {members.map(({ node }) => (
-          <option key={node} value={node}>
-            node {node}
-          </option>
-        ))}
-      </select>
-      <select
-        aria-label="Key"
-        value={key}
-        onChange={({ currentTarget }) => setChosenKey(currentTarget.value)}
-      >
-        {keys.map((option) => (
-          <option key={option}>{option}</option>
-        ))}
-      </select>
-      <input
-        name="value"
-        type="number"
-        aria-label="Value"
-        placeholder="new value"
-        min={0}
-        max={uint32Max}
-        required
-      />
-      <button type="submit" disabled={isRunning}>
-        Set
-      </button>
-      <p>
-        {members.map(({ node, report }) => (
-          <span key={node}>
-            node {node} uses <code key={report?.settings[key]}>{report?.settings[key] ?? '–'}</code>
-          </span>
-        ))}
-      </p>
-      {failure}
-    </form>
-  )
 }

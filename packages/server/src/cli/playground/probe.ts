@@ -55,18 +55,20 @@ export class Probe {
   report(node: OpenNode<Machine>, isSlow: boolean): PlaygroundReport {
     if (isSlow) this.#slowUntilMs = performance.now() + slowMotion.leaseMs
 
-    const { primary, applied, catchingUp } = node.replica.status
+    const { primary, applied, catchingUp, obstacle } = node.replica.status
     this.#isEarlyInTransfer = catchingUp === null ? !primary : catchingUp.bytes < slowMotion.transferBytesMax
 
     const { entries, digest } = node.replica.admin.inspect(entriesMax)
     return {
       isPrimary: primary,
+      isBlocked: !primary && obstacle !== null,
+      isEmpty: applied === 0 && entries.length === 0,
       applied,
       digest: digest.toString(16).padStart(shownDigestLength, '0').slice(-shownDigestLength),
       entries: entries.map(describeEntry),
       transfer: catchingUp,
       events: listRecentEvents(node),
-      settings: readIntegerSettings(node),
+      ...describeSettings(node),
     }
   }
 
@@ -121,12 +123,16 @@ function listRecentEvents({ timeline }: OpenNode<Machine>): PlaygroundReport['ev
   return events.slice(-eventsMax)
 }
 
-function readIntegerSettings({ service }: OpenNode<Machine>): PlaygroundReport['settings'] {
+function describeSettings({ service }: OpenNode<Machine>): Pick<PlaygroundReport, 'settings' | 'rejections'> {
   const settings = service.settings
     .list()
     .filter(({ scope, type, value }) => scope === 'group' && type === 'integer' && value !== null)
+  const rejected = settings.filter(({ rejection }) => rejection !== null)
 
-  return Object.fromEntries(settings.map(({ key, value }) => [key, Number(value)]))
+  return {
+    settings: Object.fromEntries(settings.map(({ key, value }) => [key, Number(value)])),
+    rejections: Object.fromEntries(rejected.map(({ key, rejection }) => [key, `${rejection}`])),
+  }
 }
 
 /** Labels for the framework commands that result from a user's action. The others are housekeeping. */
