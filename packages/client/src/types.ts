@@ -966,7 +966,7 @@ export interface JobSpec {
   readonly command?: string | undefined
   /** User who runs the command, and reads the files with secrets. Default: the node's first permitted user. */
   readonly user?: string | undefined
-  /** Working directory of the command. Default: the user's home. */
+  /** Working directory of the command, as an absolute path. Default: the user's home. */
   readonly directory?: string | undefined
   readonly env?: Readonly<Record<string, string>> | undefined
   /**

@@ -1,6 +1,7 @@
 // The schema of a spec, which is a job's definition as its author writes it: in a file, on the command line,
 // on the web page or over HTTP. `jobFields` validates each field in isolation, and `jobSpec` also checks that
-// the fields agree with each other.
+// the fields agree with each other. A stored job only has to pass `jobFields` in order to run, so a check that
+// it might fail belongs in `jobSpec`.
 
 import type { JobSpec } from '@quorate/client'
 import { durationForm, formatDuration, parseDuration, parseSize } from '@quorate/client/base'
@@ -216,7 +217,7 @@ export const jobFields = z.strictObject({
   directory: commandText
     .max(4_000)
     .optional()
-    .describe("Working directory of the command. Default: the user's home"),
+    .describe("Working directory of the command, as an absolute path. Default: the user's home"),
   env: z.record(variableName, commandText.max(10_000)).optional(),
   envFiles: z
     .record(variableName, secretFile)
@@ -305,6 +306,11 @@ export const jobFields = z.strictObject({
 
 export const jobSpec = jobFields
   .superRefine((spec, context) => {
+    if (spec.directory?.startsWith('/') === false) {
+      const message = `must be an absolute path (got '${spec.directory}')`
+      context.addIssue({ code: 'custom', path: ['directory'], message })
+    }
+
     for (const message of findContradictions(spec)) context.addIssue(message)
     if (context.issues.length > 0) return
 

@@ -1,7 +1,7 @@
 // Lists the upcoming due times of jobs. The replica's timers know the first few times of each job, and later
 // ones are computed on demand.
 
-import { isCron, nextCronTimes } from '@quorate/core'
+import { nextCronTimes, QuorateError } from '@quorate/core'
 import type { JobsReplica } from '../machine/machine.ts'
 import { policyOf } from '../machine/policy.ts'
 import { dueTimer, type Job, type ReadonlyJobsState } from '../machine/state.ts'
@@ -52,10 +52,15 @@ function* scheduledTimes(replica: JobsReplica, job: Job): Generator<number, unde
 
 function computeCronTimes({ spec }: Job, afterMs: number): readonly number[] {
   const { cron, timeZone = 'UTC' } = spec
+  if (cron === undefined) return []
 
-  // A node that does not know the time zone can list only the times that the group has already computed.
-  if (cron === undefined || !isCron(cron, timeZone)) return []
-  return nextCronTimes(cron, { timeZone, after: afterMs, max: cronBatchSize })
+  try {
+    return nextCronTimes(cron, { timeZone, after: afterMs, max: cronBatchSize })
+  } catch (error) {
+    // A node that does not know the time zone can list only the times that the group has already computed.
+    if (error instanceof QuorateError && error.code === 'BadOption') return []
+    throw error
+  }
 }
 
 /** Merges the selected jobs' due times in order, and returns the first `limit` of them up to `untilMs`. */

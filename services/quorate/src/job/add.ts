@@ -30,7 +30,10 @@ const fieldOptions = [
     jobSpec.shape.on.unwrap().options,
   ),
   new Option('--user <name>', 'user who runs COMMAND, if the nodes permit it'),
-  new Option('--directory <path>', 'working directory of COMMAND; default: home of the user'),
+  new Option(
+    '--directory <path>',
+    'working directory of COMMAND, as an absolute path; default: home of the user',
+  ),
   new Option('--env <name=value>', 'environment variable; repeat the option for each').argParser(addVariable),
   new Option(
     '--env-files <name=path>',

@@ -99,17 +99,3 @@ function looksLikeSecret(name: string, value: string): boolean {
   if (urlWithPassword.test(value)) return true
   return secretName.test(name) && !indirectValue.test(value)
 }
-
-/**
- * Returns whether every schedule is followed by a user's name and at least one more word, as in a system
- * crontab.
- *
- * @param passwd the content of /etc/passwd
- */
-export function seemsToNameUsers(crontab: string, passwd: string): boolean {
-  const users = new Set(passwd.split('\n').map((line) => line.split(':')[0]))
-  const entries = [...crontab.matchAll(/^[ \t]*(?:@\w+|[\d*]\S*(?:[ \t]+\S+){4})[ \t]+(\S+)(.*)$/gm)]
-  if (entries.length === 0) return false
-
-  return entries.every(([, firstWord, remainder = '']) => users.has(firstWord) && remainder.trim() !== '')
-}

@@ -1,14 +1,20 @@
 import { execFileSync } from 'node:child_process'
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
-import { equal, is, match, not } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
 import { type CrontabOptions, findCrontabOwner, isSystemCrontab, translateCrontab } from './crontab.ts'
-import { findSecrets, seemsToNameUsers } from './crontab-heuristics.ts'
+import { findSecrets } from './crontab-heuristics.ts'
 import { parseJobFile } from './yaml.ts'
 
 const translate = (crontab: string, options: Partial<CrontabOptions> = {}) => {
   const text = translateCrontab(crontab, { hasUsers: false, timeZone: 'UTC', ...options })
-  return { text, jobs: parseJobFile(text, 'crontab') }
+  const jobs: Record<string, JobSpec> = {}
+
+  for (const [name, { whenLost, ...spec }] of Object.entries(parseJobFile(text, 'crontab'))) {
+    is(whenLost, 'fail', 'Cron never runs a command twice')
+    jobs[name] = spec
+  }
+  return { text, jobs }
 }
 
 /** Returns the job of a crontab with a single entry. */
@@ -83,21 +89,11 @@ test('a job is not named after the shell command `.` or the file that it reads',
   ])
 })
 
-test('a crontab whose lines name users is recognized by its path, or by the names before its commands', () => {
+test('a crontab whose lines name users is recognized by its path', () => {
   for (const file of ['/etc/crontab', '/etc/../etc/cron.d/php', 'web1/etc/crontab']) {
     is(isSystemCrontab(file), true, file)
   }
   for (const file of ['my/crontab', '-']) is(isSystemCrontab(file), false, file)
-
-  const passwd = 'root:x:0:0::/root:/bin/sh\nbackup:x:34:34::/:/bin/sh\n'
-  for (const [crontab, namesUsers] of [
-    ['# m h dom mon dow user command\nPATH=/bin\n17 * * * * root run\n@daily\tbackup  run it', true],
-    ['17 * * * * root run\n0 2 * * * pg_dump -f /db.sql', false],
-    ['0 2 * * * backup', false],
-    ['# Nothing yet', false],
-  ] as const) {
-    is(seemsToNameUsers(crontab, passwd), namesUsers, crontab)
-  }
 })
 
 test("a command's user comes from its line, or is set for the whole crontab", () => {
@@ -178,14 +174,15 @@ test('a range that ends with `sun` is not translated, because cron treats it as 
   match(text, /^# 0 2 \* \* fri-sun weekend: not translated, because /)
 })
 
-test('comments flag lines that other cron implementations interpret differently', () => {
+test('lines that other cron implementations interpret differently are flagged', () => {
   match(translate('CRON_TZ=Asia/Tokyo\n0 2 * * * true\n').text, /^# CRON_TZ=Asia\/Tokyo: .* Debian/)
 
-  const warning = /ignores this crontab/
-  match(translate('0 2 * * * true').text, warning)
-  for (const crontab of ['0 2 * * * true\n', '0 2 * * * true\n# End']) {
-    not.match(translate(crontab).text, warning)
+  const countWarnings = (crontab: string): number => {
+    const warnings: string[] = []
+    translate(crontab, { warn: (warning) => warnings.push(warning) })
+    return warnings.length
   }
+  equal(['0 2 * * * true', '0 2 * * * true\n', '0 2 * * * true\n# End'].map(countWarnings), [1, 0, 0])
 })
 
 test('variables that look like passwords are detected, but paths to passwords are not', () => {

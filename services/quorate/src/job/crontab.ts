@@ -2,12 +2,13 @@
 //
 // Apart from comments, a crontab has two kinds of lines. An entry, which consists of a schedule and a
 // command, becomes a job. An assignment sets a variable for all entries below it. A line that cannot be
-// translated becomes a comment that explains why.
+// translated is reported, and becomes a comment that explains why.
 
 import { resolve } from 'node:path'
 import type { JobSpec } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/internal/spec'
 import { quote } from '@quorate/server/internal/command-line'
+import { describeFile } from '../text.ts'
 import { assignmentPattern, listDeferralWarnings, suggestJobName } from './crontab-heuristics.ts'
 import { formatIssues, formatJobFile } from './yaml.ts'
 
@@ -24,8 +25,11 @@ export interface CrontabOptions {
   /** The crontab's path, which may be used to name its jobs. */
   readonly file?: string
 
-  /** Receives warnings about jobs that would do nothing. They also appear as comments in the result. */
+  /** Receives warnings about jobs that would not work as they did under cron. */
   readonly warn?: (warning: string) => void
+
+  /** Receives a message for each line that cannot be translated. */
+  readonly onSkip?: (message: string) => void
 }
 
 interface Entry {
@@ -58,7 +62,8 @@ export function translateCrontab(
 
   const unterminatedLine = lines.at(-1) ?? ''
   if (!isBlankOrComment(unterminatedLine)) {
-    blocks.push('# Cron ignores this crontab, because its last line does not end with a newline')
+    const source = describeFile(options.file ?? '-')
+    options.warn?.(`${source} does not end with a newline, so cron may have ignored it, or its last line`)
   }
 
   const yaml = blocks.join('\n').replaceAll(/\n{3,}/g, '\n\n')
@@ -70,6 +75,7 @@ class LineTranslator {
   readonly #options: CrontabOptions
   readonly #usedNames: Set<string>
   readonly #variables: Variables
+  #lineNumber = 0
 
   constructor(options: CrontabOptions, usedNames: Set<string>) {
     this.#options = options
@@ -78,6 +84,7 @@ class LineTranslator {
   }
 
   translate(line: string): string {
+    this.#lineNumber += 1
     if (isBlankOrComment(line)) return line
 
     const [, name, value = ''] = assignmentPattern.exec(line) ?? []
@@ -87,14 +94,19 @@ class LineTranslator {
     const entry = entryPattern.exec(line)?.groups as Entry | undefined
     if (entry !== undefined) return this.#translateEntry(line, entry)
 
-    return commentOut(line, 'it is not a line of a crontab')
+    return this.#skip(line, 'it is not a line of a crontab')
   }
 
   /** Records a variable, and returns a comment if the user should know how it is treated. */
   #applyAssignment(line: string, name: string, value: string): string {
-    if (name === 'MAILTO') return commentOut(line, 'quorate keeps the output and sends no mail')
-
     const unquoted = value.replace(/^(["'])(.*)\1$/, '$2')
+
+    if (name === 'MAILTO') {
+      const reason = 'quorate keeps the output and sends no mail'
+      if (unquoted !== '') this.#options.warn?.(`${this.#locate()}: MAILTO has no effect, because ${reason}`)
+      return commentOut(line, reason)
+    }
+
     this.#variables[name] = unquoted
 
     if (name === 'CRON_TZ' || name === 'RANDOM_DELAY') {
@@ -105,18 +117,18 @@ class LineTranslator {
 
   #translateEntry(line: string, entry: Entry): string {
     if (entry.schedule === '@reboot') {
-      return commentOut(line, 'a job cannot run when a host starts. Leave this line in the crontab')
+      return this.#skip(line, 'a job cannot run when a host starts. Leave this line in the crontab')
     }
 
     // We would read `fri-sun` as Friday to Sunday, whereas cron reads it as the empty range 5-0.
     if (/-sun\b/i.test(entry.schedule)) {
-      return commentOut(line, 'cron reads -sun as -0. Write -7 if the range should end on Sunday')
+      return this.#skip(line, 'cron reads -sun as -0. Write -7 if the range should end on Sunday')
     }
 
     const { user, file = '-', warn } = this.#options
     const spec = toJobSpec({ user, ...entry }, this.#variables)
     const { error } = jobSpec.safeParse(spec)
-    if (error !== undefined) return commentOut(line, formatIssues(error).join('; '))
+    if (error !== undefined) return this.#skip(line, formatIssues(error).join('; '))
 
     const name = this.#reserveName(suggestJobName(file, entry.command))
     const warnings = listDeferralWarnings(name, entry.command)
@@ -124,6 +136,15 @@ class LineTranslator {
 
     const comments = warnings.map((warning) => `# ${warning}\n`).join('')
     return comments + formatJobFile({ [name]: spec })
+  }
+
+  #skip(line: string, reason: string): string {
+    this.#options.onSkip?.(`${this.#locate()}: skipped '${line}', because ${reason}`)
+    return commentOut(line, reason)
+  }
+
+  #locate(): string {
+    return `${describeFile(this.#options.file ?? '-')}, line ${this.#lineNumber}`
   }
 
   /** Reserves the preferred name, or a numbered variant if it is taken. */
@@ -165,6 +186,8 @@ function toJobSpec({ schedule, user, command }: Entry, variables: Variables): Jo
     user,
     directory: env['HOME'],
     env: Object.keys(env).length === 0 ? undefined : env,
+    // Cron never starts a command twice for the same time.
+    whenLost: 'fail',
   }
 }
 

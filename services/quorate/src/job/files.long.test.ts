@@ -122,7 +122,7 @@ test('the error for a missing file shows its full path', async () => {
   }
 })
 
-test('a crontab whose lines seem to name users is translated only with --system or --user', async () => {
+test("a crontab outside of cron's directories is translated only with --system or --user", async () => {
   const translate = async (...options: string[]) => {
     const input = '0 2 * * * root pg_dump\n'
     const { code, out, problems } = start(['job', 'import', 'crontab', '-', ...options], { input })
@@ -133,8 +133,8 @@ test('a crontab whose lines seem to name users is translated only with --system 
 
   equal([rejected.code, rejected.text], [usageExitCode, ''])
   match(rejected.problems, /add --system/)
-  match((await translate('--system')).text, /command: pg_dump\n {2}user: root$/)
-  match((await translate('--user', 'ann')).text, /command: root pg_dump\n {2}user: ann$/)
+  match((await translate('--system')).text, /command: pg_dump\n {2}user: root\n/)
+  match((await translate('--user', 'ann')).text, /command: root pg_dump\n {2}user: ann\n/)
 })
 
 test('a file can reverse a chain of jobs that run one after the other', async () => {
@@ -196,7 +196,7 @@ test('on a terminal, apply asks for confirmation and exits after the changes', a
 test('import warns about a password without printing it', async () => {
   const input = 'PGPASSWORD=hunter2\n0 2 * * * pg_dump\n'
 
-  const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+  const { code, problems } = start(['job', 'import', 'crontab', '-', '--user', 'ann'], { input })
 
   equal([await code, problems.length], [0, 1])
   match(problems[0] ?? '', /^PGPASSWORD looks like a password(?!.*hunter2).*envFiles/)
@@ -205,7 +205,7 @@ test('import warns about a password without printing it', async () => {
 test('import warns about a line that does nothing under systemd', async () => {
   const input = '0 2 * * * test -e /run/systemd/system || scrub\n0 3 * * * backup\n'
 
-  const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+  const { code, problems } = start(['job', 'import', 'crontab', '-', '--user', 'ann'], { input })
 
   equal([await code, problems.length], [0, 1])
   match(problems[0] ?? '', /^The job 'scrub' .*systemd/)
@@ -275,8 +275,8 @@ test('importing a directory reads the same files as cron does', async () => {
   const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
 
   equal(parseJobFile(out.join('\n'), 'imported'), {
-    one: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
-    two: { cron: '0 2 * * *', command: 'backup', user: 'bob' },
+    one: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' }, whenLost: 'fail' },
+    two: { cron: '0 2 * * *', command: 'backup', user: 'bob', whenLost: 'fail' },
   })
   match(problems.join(), /Skipped .*two\.dpkg-old/)
   match((await finish('job', 'apply', directory)).problems.join(), /is a directory/)

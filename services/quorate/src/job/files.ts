@@ -2,14 +2,16 @@
 // makes the service match one, and `import` generates one from crontabs.
 
 import { statSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { JobClient, type JobInfo } from '@quorate/client'
+import { cronProblem } from '@quorate/core/cron'
 import { jobSpec } from '@quorate/jobs/internal/spec'
 import {
   Argument,
   CliError,
   type Command,
+  InvalidArgumentError,
   type Io,
   plain,
   UsageError,
@@ -19,7 +21,7 @@ import { exitCodes } from '../errors.ts'
 import { decodeText, describeFile, formatCount, readFileOrInput } from '../text.ts'
 import { applyChanges, checkChanges, formatChange, type PlannedChange, planChanges } from './changes.ts'
 import { findCrontabOwner, isSystemCrontab, translateCrontab } from './crontab.ts'
-import { findSecrets, seemsToNameUsers } from './crontab-heuristics.ts'
+import { findSecrets } from './crontab-heuristics.ts'
 import { warnAboutJobs } from './output.ts'
 import { formatJobFile, type Jobs, parseJobFile, toFileJob } from './yaml.ts'
 
@@ -136,23 +138,37 @@ export function addImportCommand(parent: Command, io: Io): void {
     .argument('<file>', 'the crontab, or a directory such as /etc/cron.d; - is the standard input')
     .option('--system', 'each line names a user; default for /etc/crontab and /etc/cron.d')
     .option('--user <name>', 'user whose crontab it is; default for files in /var/spool/cron: the file name')
-    .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host')
+    .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host', parseTimeZone)
     .action((_format, path, options) => importCrontabs(path, options, io))
+}
+
+function parseTimeZone(timeZone: string): string {
+  const problem = cronProblem('@daily', timeZone)
+  if (problem !== undefined) throw new InvalidArgumentError(`${problem}.`)
+
+  return timeZone
 }
 
 async function importCrontabs(path: string, options: ImportOptions, io: Io): Promise<void> {
   const timeZone = options.timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone
   const sections = [importNotes]
   const jobNames = new Set<string>()
+  let skippedCount = 0
+
+  const warn = (message: string): void => io.problem(plain(message))
+  const onSkip = (message: string): void => {
+    skippedCount += 1
+    warn(message)
+  }
 
   for (const file of await selectCrontabs(path, io)) {
     const hasUsers = options.system ?? isSystemCrontab(file)
     const user = options.user ?? findCrontabOwner(file)
     const crontab = await readText(file, io)
-    if (!hasUsers && user === undefined) await checkHasNoUserColumn(file, crontab)
+    if (!hasUsers && user === undefined) throw unknownKindError(file)
 
     const heading = file === path ? '' : `# From ${plain(file)}\n`
-    const yaml = translateCrontab(crontab, { hasUsers, user, timeZone, file, warn: io.problem }, jobNames)
+    const yaml = translateCrontab(crontab, { hasUsers, user, timeZone, file, warn, onSkip }, jobNames)
     sections.push(heading + yaml)
     warnAboutSecrets(crontab, io)
   }
@@ -162,17 +178,18 @@ async function importCrontabs(path: string, options: ImportOptions, io: Io): Pro
   if (jobNames.size === 0) {
     throw new CliError(exitCodes.failure, `${describeFile(path)} has no line that can become a job`)
   }
+  if (skippedCount > 0) {
+    const lines = formatCount(skippedCount, 'line')
+    throw new CliError(exitCodes.failure, `${lines} could not be translated. The output has all other jobs`)
+  }
 }
 
-/** Guards against reading a system crontab as a user's, which would turn the user names into commands. */
-async function checkHasNoUserColumn(file: string, crontab: string): Promise<void> {
-  const passwd = await readFile('/etc/passwd', 'utf8')
-  if (!seemsToNameUsers(crontab, passwd)) return
-
+/** Only the user can tell whether `0 2 * * * backup daily` runs the command `backup`, or runs as that user. */
+function unknownKindError(file: string): UsageError {
   const source = file === '-' ? 'the crontab' : file
-  throw new UsageError(
-    `Each line of ${source} seems to name a user before its command, as in /etc/crontab. ` +
-      'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
+  return new UsageError(
+    `If each line of ${source} names a user before its command, as in /etc/crontab, add --system. ` +
+      'Otherwise, add --user with the name of the user whose crontab it is.',
   )
 }
 

@@ -4,8 +4,9 @@ import type { JobInfo, JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/internal'
 import { type jobSpec, jobSpecs } from '@quorate/jobs/internal/spec'
 import { CliError } from '@quorate/server/internal/command-line'
-import { parse, stringify, type YAMLParseError } from 'yaml'
+import { Document, parseDocument, visit, type YAMLParseError } from 'yaml'
 import { exitCodes } from '../errors.ts'
+import { findTrap, type Trap } from './yaml-traps.ts'
 
 /** A job in a file. Without `paused`, applying the file neither pauses nor resumes it. */
 export type FileJob = JobSpec & { readonly paused?: boolean | undefined }
@@ -22,14 +23,30 @@ type Issue = ValidationError['issues'][number]
 const aliasesMax = 100_000
 
 /** The parser errors that missing quotes can cause. */
-const missingQuoteCodes = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY', 'UNEXPECTED_TOKEN']
+const missingQuoteCodes = [
+  'BAD_ALIAS',
+  'BAD_SCALAR_START',
+  'BLOCK_AS_IMPLICIT_KEY',
+  'TAG_RESOLVE_FAILED',
+  'UNEXPECTED_TOKEN',
+]
 
 const quotingHint =
-  "Values that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
+  "Values that start with *, !, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
 
 /** Formats jobs as YAML that {@link parseJobFile} accepts, without folding long lines. */
 export function formatJobFile(jobs: Jobs): string {
-  return stringify(jobs, { lineWidth: 0 })
+  const tree = new Document(jobs)
+
+  // Without quotes, a key `<<` would come back as a merge, and a block of blank lines without its spaces.
+  visit(tree, {
+    Scalar(_, scalar) {
+      if (typeof scalar.value === 'string' && /^(<<|\s+)$/.test(scalar.value)) {
+        scalar.type = 'QUOTE_DOUBLE'
+      }
+    },
+  })
+  return tree.toString({ lineWidth: 0 })
 }
 
 export function toFileJob({ spec, isPaused }: JobInfo): FileJob {
@@ -43,7 +60,12 @@ export function toFileJob({ spec, isPaused }: JobInfo): FileJob {
  * @throws {CliError} if the file is empty or invalid. The message lists every invalid job and field
  */
 export function parseJobFile(text: string, source: string): Jobs {
-  const document = parseYaml(text, source, 'core')
+  const tree = parseYaml(text, source, 'core')
+  const trap = findTrap(tree, text)
+  if (trap !== undefined) throw trapError(trap, text, source)
+
+  keepLeadingZeros(tree)
+  const document = toJson(tree, source)
   if (document === null) {
     throw new CliError(
       exitCodes.failure,
@@ -51,7 +73,7 @@ export function parseJobFile(text: string, source: string): Jobs {
     )
   }
 
-  restoreStrings(document, () => parseYaml(text, source, 'failsafe'))
+  restoreStrings(document, () => toJson(parseYaml(text, source, 'failsafe'), source))
   const { data: jobs, error } = jobSpecs.safeParse(document)
   if (jobs !== undefined) return jobs
 
@@ -64,16 +86,47 @@ export function parseJobFile(text: string, source: string): Jobs {
 }
 
 /** @param schema `core` recognizes numbers and booleans, whereas `failsafe` reads every scalar as a string */
-function parseYaml(text: string, source: string, schema: 'core' | 'failsafe'): unknown {
-  try {
-    const document: unknown = parse(text, { schema, merge: true, maxAliasCount: aliasesMax })
+function parseYaml(text: string, source: string, schema: 'core' | 'failsafe'): Document {
+  // Without `stringKeys`, the job `007` would be named `7`.
+  const tree = parseDocument(text, { schema, merge: true, stringKeys: true })
 
+  const [error] = tree.errors
+  if (error === undefined) return tree
+
+  if (error.code === 'MULTIPLE_DOCS') {
+    const message = 'A second YAML document starts here. Remove the line with --- or ... between the jobs'
+    throw trapError({ offset: error.pos[0], message }, text, source)
+  }
+  throw parseError(error, source)
+}
+
+function toJson(tree: Document, source: string): unknown {
+  try {
     // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here,
     // `quorate job apply` would always find a difference.
-    return JSON.parse(encodeJson(document))
+    return JSON.parse(encodeJson(tree.toJS({ maxAliasCount: aliasesMax })))
   } catch (error) {
-    throw new CliError(exitCodes.failure, `${source}: ${explainParseError(error as YAMLParseError)}`)
+    throw parseError(error as YAMLParseError, source)
   }
+}
+
+/** Turns a number such as `0640` into a string, because it may be octal, decimal, or a postal code. */
+function keepLeadingZeros(tree: Document): void {
+  visit(tree, {
+    Scalar(_, scalar) {
+      const hasLeadingZero = typeof scalar.value === 'number' && /^[+-]?0\d/.test(scalar.source ?? '')
+      if (hasLeadingZero) scalar.value = scalar.source
+    },
+  })
+}
+
+function trapError({ offset, message }: Trap, text: string, source: string): CliError {
+  const lineNumber = text.slice(0, offset).split('\n').length
+  return new CliError(exitCodes.failure, `${source}, line ${lineNumber}: ${message}`)
+}
+
+function parseError(error: YAMLParseError, source: string): CliError {
+  return new CliError(exitCodes.failure, `${source}: ${explainParseError(error)}`)
 }
 
 function explainParseError({ code, message }: YAMLParseError): string {

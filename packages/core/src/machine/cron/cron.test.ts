@@ -481,4 +481,18 @@ test('a cron timer that keeps its place calls the function that was registered l
   assert.equal(group.runs, ['03-28T13:00'])
 })
 
+test('an abbreviation is not a valid time zone, but a timer that has one keeps its times', () => {
+  for (const zone of ['BST', 'bst', 'AST', 'NST', 'IST', 'CST', 'PST', 'CEST']) {
+    assert.not(isCron('0 9 * * *', zone), zone)
+  }
+  for (const zone of ['UTC', 'utc', 'GMT', 'CET', 'EET', 'WET', 'EST', 'GB', 'Japan', 'Europe/London']) {
+    assert.ok(isCron('0 9 * * *', zone), zone)
+  }
+
+  const group = new Group()
+  group.submit('every', { cron: '0 9 * * *', timeZone: 'BST' })
+  group.pass(2 * dayMs)
+  assert.equal(group.runs, ['03-29T03:00', '03-30T03:00'])
+})
+
 test.run()

@@ -22,7 +22,14 @@ const standardFieldCount = 5
 const utcFieldCountMax = 7
 
 /**
- * Returns the next times of a cron expression, in milliseconds since 1970.
+ * The time zones of the IANA database whose names have three letters. `Intl` accepts many more, and picks one
+ * of their meanings: BST is Bangladesh rather than British Summer Time, and AST is Alaska.
+ */
+const threeLetterZones = /^(CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i
+
+/**
+ * Returns the next times of a cron expression, in milliseconds since 1970. Unlike {@link cronProblem}, it
+ * accepts an ambiguous time zone, because a stored timer may have one.
  *
  * @throws {Error} if the expression or the time zone is invalid, or if other cron dialects would read the
  * expression differently
@@ -31,7 +38,9 @@ export function timesOfCron(
   expression: string,
   { timeZone = 'UTC', after = Date.now(), max = 1 }: CronTimesOptions = {},
 ): readonly number[] {
-  if (timeZone !== 'UTC') checkTimeZone(timeZone)
+  if (!isKnownTimeZone(timeZone)) {
+    throw new Error(`The time zone must be a name such as Europe/Berlin (got '${timeZone}')`)
+  }
 
   const dialectProblem = findDialectProblem(expression, timeZone)
   if (dialectProblem !== undefined) throw new Error(`The cron expression '${expression}' ${dialectProblem}`)
@@ -52,6 +61,10 @@ export function timesOfCron(
  * is valid and has a future time.
  */
 export function cronProblem(expression: string, timeZone = 'UTC'): string | undefined {
+  if (/^[a-z]{3}$/i.test(timeZone) && !threeLetterZones.test(timeZone)) {
+    return `The time zone '${timeZone}' is ambiguous. Use a name such as Europe/London or America/Chicago`
+  }
+
   try {
     const [next] = timesOfCron(expression, { timeZone })
     return next === undefined ? `The cron expression '${expression}' has no time in the future` : undefined
@@ -60,11 +73,15 @@ export function cronProblem(expression: string, timeZone = 'UTC'): string | unde
   }
 }
 
-function checkTimeZone(timeZone: string): void {
+/** Returns whether this process can compute times in a time zone. Hosts can differ in that. */
+export function isKnownTimeZone(timeZone: string): boolean {
+  if (timeZone === 'UTC') return true
+
   try {
     Intl.DateTimeFormat('en', { timeZone })
+    return true
   } catch {
-    throw new Error(`The time zone must be a name such as Europe/Berlin (got '${timeZone}')`)
+    return false
   }
 }
 

@@ -4,7 +4,8 @@
 // Normally, only the first member searches. The others act as fallbacks: each waits one turn for every member
 // ahead of it, and then searches only if the times are still missing.
 
-import { type CronTimes, isCron, searchCron } from '../../machine/cron/cron.ts'
+import { type CronTimes, searchCron } from '../../machine/cron/cron.ts'
+import { isKnownTimeZone } from '../../machine/cron/expression.ts'
 import type { CronTimer } from '../../machine/state/timers.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 
@@ -105,9 +106,7 @@ export class CronSearch {
     } catch (error) {
       const { key, sequence, cron } = timer
 
-      // This expression is always valid, so only the time zone can make the check fail.
-      const knowsTimeZone = isCron('* * * * *', cron.timeZone)
-      if (!knowsTimeZone && !this.#options.isLast()) return null
+      if (!isKnownTimeZone(cron.timeZone) && !this.#options.isLast()) return null
 
       this.#options.onFailure(timer, error as Error)
       return { key, sequence, searchedMs: cron.searchedMs, times: [] }

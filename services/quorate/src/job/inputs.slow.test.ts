@@ -1,0 +1,122 @@
+// Jobs that would not do what their author meant are rejected or reported, wherever they enter.
+
+import { JobClient, type JobSpec } from '@quorate/client'
+import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { finish, type Nodes, start, timeouts, token, urlsOf } from '../program.test-support.ts'
+import { openJobNodes } from './nodes.test-support.ts'
+import { parseJobFile } from './yaml.ts'
+
+const test = suite<{ nodes: Nodes; client: JobClient }>('job inputs')
+
+test.before(async (context) => {
+  context.nodes = await openJobNodes()
+  context.client = new JobClient({ urls: urlsOf(context.nodes), token, ...timeouts })
+})
+
+test.after(async ({ nodes, client }) => {
+  await client.close()
+  await nodes.close()
+})
+
+async function runWithInput(input: string, ...args: string[]) {
+  const { code, out, problems } = start(['job', ...args], { input })
+  return { code: await code, text: out.join('\n'), problems: problems.join('\n') }
+}
+
+const importCrontab = (crontab: string, ...options: string[]) =>
+  runWithInput(crontab, 'import', 'crontab', '-', '--time-zone', 'UTC', ...options)
+
+const misleadingJobs = [
+  { fields: { timeZone: 'BST' }, option: '--time-zone=BST', problem: /'BST' is ambiguous.*Europe\/London/ },
+  { fields: { directory: 'tmp' }, option: '--directory=tmp', problem: /must be an absolute path/ },
+]
+
+for (const { fields, option, problem } of misleadingJobs) {
+  test(`the CLI, the client and the service reject a job with ${option}`, async ({ client }) => {
+    const spec: JobSpec = { cron: '0 9 * * *', command: 'pwd', ...fields }
+
+    const added = await finish('job', 'add', 'a', '--cron', '0 9 * * *', option, '--', 'pwd')
+    const applied = await runWithInput(JSON.stringify({ a: spec }), 'apply', '-', '--yes')
+    const putError = await client.put('a', spec).catch((error) => error)
+
+    equal([added.code, applied.code, putError.code], [2, 1, 'bad-request'])
+    for (const message of [added.problems.join(), applied.problems, putError.message]) match(message, problem)
+    is((await finish('job', 'export', 'a')).out.join(), '{}')
+  })
+}
+
+test('a stored job with an abbreviated time zone and a relative directory keeps running', async ({
+  nodes,
+  client,
+}) => {
+  const directory = temporaryFolder('job')
+  const spec = { cron: '0 9 * * *', timeZone: 'BST', command: 'pwd', directory: directory.slice(1) }
+  const { submit } = nodes.node(1).replica.part('jobs')
+  await submit.put({ name: 'old', spec, condition: 'any', by: 'ann' })
+
+  const job = await client.get('old')
+  const run = await finish('job', 'run', 'old', '--wait')
+
+  equal(job?.spec, spec)
+  equal(
+    job?.next.map((timeMs) => new Date(timeMs).getUTCHours()),
+    Array(10).fill(3),
+  )
+  equal([run.code, (await finish('job', 'logs', 'old')).out], [0, [directory]])
+})
+
+test('import rejects an ambiguous time zone', async () => {
+  const withOption = await importCrontab('0 9 * * * true\n', '--user', 'ann', '--time-zone', 'BST')
+  const withVariable = await importCrontab('CRON_TZ=BST\n0 9 * * * true\n', '--user', 'ann')
+
+  equal([withOption.code, withVariable.code], [2, 1])
+  for (const { problems } of [withOption, withVariable]) match(problems, /ambiguous.*Europe\/London/)
+})
+
+test('import does not guess whether a crontab names users', async () => {
+  const crontab = '0 1 * * * root echo rotate\n0 2 * * * shop-deploy echo backup\n'
+
+  for (const input of [crontab, '0 1 * * * /usr/bin/backup\n']) {
+    const { code, text, problems } = await importCrontab(input)
+    equal([code, text], [2, ''])
+    match(problems, /--system.*--user/)
+  }
+
+  equal(parseJobFile((await importCrontab(crontab, '--system')).text, 'imported'), {
+    echo: { cron: '0 1 * * *', command: 'echo rotate', user: 'root', whenLost: 'fail' },
+    'echo-2': { cron: '0 2 * * *', command: 'echo backup', user: 'shop-deploy', whenLost: 'fail' },
+  })
+})
+
+test('import reports each entry that it skips, and fails', async () => {
+  const lines = [
+    '0 2 * * * echo kept',
+    '*/90 * * * * echo step',
+    '0~30 4 * * * echo random-minute',
+    'RANDOM_DELAY=30',
+    '*/5 * * * * echo delayed',
+    '@reboot echo boot',
+  ]
+
+  const { code, text, problems } = await importCrontab(`${lines.join('\n')}\n`, '--user', 'ann')
+
+  is(code, 1)
+  equal(
+    [...problems.matchAll(/line (\d): skipped '(.*?)', because /g)].map(([, number, line]) => [number, line]),
+    [2, 3, 5, 6].map((number) => [`${number}`, lines[number - 1]]),
+  )
+  match(problems, /4 lines could not be translated/)
+  equal(Object.keys(parseJobFile(text, 'imported')), ['echo'])
+})
+
+test('import warns that nobody gets mail, but succeeds', async () => {
+  const withMail = await importCrontab('MAILTO=ann\n0 2 * * * backup\n', '--user', 'ann')
+  const withoutMail = await importCrontab('MAILTO=""\n0 2 * * * backup\n', '--user', 'ann')
+
+  equal([withMail.code, withoutMail.code, withoutMail.problems], [0, 0, ''])
+  match(withMail.problems, /line 1: .*no mail/)
+})
+
+test.run()
