@@ -1,8 +1,9 @@
 // Tests the problems that services report, and the timeline that records them.
 
+import type { NodeReport, Problem } from '@quorate/client'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, not } from 'uvu/assert'
 import { checkQuota, type FindProblems, type FoundProblem } from '../../service/reports.ts'
 import { findExpiring } from '../tokens/expiry.ts'
 import { Problems } from './problems.ts'
@@ -23,7 +24,7 @@ function trackProblems(...finders: readonly FindProblems[]) {
 
   const check = (primary = true): string[] => {
     problems.check({ primary, self: { nodeid: 1 } } as ReplicaStatus)
-    problems.recordChanges({ problems: problems.listForGroup(null) })
+    problems.recordChanges({ problems: problems.listForGroup(null), nodes: [] })
     return problems.listForGroup(null).map(({ message }) => message)
   }
 
@@ -141,6 +142,75 @@ test('a problem without a hint does not crash the node', () => {
     `${trackProblems(() => [{ code: 'odd', message: 'It is odd' } as FoundProblem]).check()}`,
     /check .* failed/,
   )
+})
+
+const onNode = (code: string, node: number | null): Problem => ({
+  code,
+  node,
+  message: code,
+  hint: 'Fix it',
+  isCritical: true,
+})
+
+/** Returns a function that shows a status twice, and returns the new events. */
+function trackStatus() {
+  const { problems, events } = trackProblems()
+
+  return (shown: readonly Problem[], node2: Partial<NodeReport>): string[] => {
+    const eventCount = events().length
+    const nodes = [
+      { node: 1, state: 'ready', problems: [], nodeList: [1, 2] },
+      { node: 2, problems: [], nodeList: [1, 2], ...node2 },
+    ] as NodeReport[]
+
+    for (const _ of [1, 2]) problems.recordChanges({ problems: shown, nodes })
+    return events().slice(eventCount)
+  }
+}
+
+test('a dead node is resolved when it reports, and not when a worse problem hides it', () => {
+  const show = trackStatus()
+
+  equal(show([onNode('silent', 2)], { state: 'silent' }), ['silent. Fix it'])
+  equal(show([], { state: 'silent' }), [])
+  equal(show([onNode('silent', 2)], { state: 'silent' }), [])
+  equal(show([], { state: 'ready' }), ['Resolved: silent'])
+})
+
+test("a node's problem is resolved only when its report shows that", () => {
+  const show = trackStatus()
+  const diskFull = onNode('disk-full', 2)
+  show([diskFull, onNode('lagging', 2)], { state: 'ready', problems: [diskFull] })
+
+  equal(show([], { state: 'silent' }), [])
+  equal(show([], { state: 'no-quorum', problems: [diskFull] }), [])
+  equal(show([], { state: 'ready' }), ['Resolved: disk-full', 'Resolved: lagging'])
+})
+
+test('different node lists are not resolved by the death of the node that differs', () => {
+  const show = trackStatus()
+  show([onNode('node-lists', null)], { state: 'ready', nodeList: [1, 2, 3] })
+
+  equal(show([], { state: 'silent', nodeList: [1, 2, 3] }), [])
+  equal(show([], { state: 'ready' }), ['Resolved: node-lists'])
+})
+
+test('a problem is not resolved because its check fails, or because others crowd it out', () => {
+  const others = Array.from({ length: 10 }, (_, index) => failing(`${index}`))
+  const throwDuringUpgrade = (): never => {
+    throw new QuorateError('Rejected', 'Other version')
+  }
+
+  for (const findLater of [throwDuringUpgrade, () => [...others, failing('a')]]) {
+    let find: FindProblems = () => [failing('a')]
+    const { check, events } = trackProblems(() => find())
+    for (const _ of [1, 2]) check()
+
+    find = findLater
+    for (const _ of [1, 2]) check()
+
+    not(events().includes('Resolved: a fails'))
+  }
 })
 
 test.run()

@@ -3,8 +3,11 @@
 //
 // A source is a function that returns its current problems, which concern either this node or the whole
 // group. Once a second, a check calls the sources and caches their results.
+//
+// A problem also leaves the status if we can no longer observe it, for example because its node has died or a
+// worse problem hides it. It does not count as resolved then.
 
-import type { Identity, Problem, Status } from '@quorate/client'
+import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
 import { formatExplanation } from '@quorate/client/internal'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
@@ -39,10 +42,21 @@ interface OngoingProblem {
   readonly checks: number
 }
 
+/** The result of calling a source. */
+interface Collected {
+  readonly listed: readonly FoundProblem[]
+
+  /** The problems beyond `listedMax`; `null` if they are unknown, because the source failed or has too many. */
+  readonly omitted: readonly FoundProblem[] | null
+}
+
 export class Problems {
   readonly #timeline: Timeline
   readonly #sources: Source[] = []
   #ongoing = new Map<string, OngoingProblem>()
+
+  /** Keys of the problems that a source has stopped listing although they may persist. */
+  readonly #unlistedKeys = new Set<string>()
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline
@@ -77,23 +91,27 @@ export class Problems {
       if (source.scope === 'group' && !primary) continue
 
       const node = source.scope === 'node' ? self.nodeid : null
-      source.latestProblems = collectSafely(source.find).map((problem) => ({
-        ...problem,
+      const toProblem = (found: FoundProblem): Problem => ({
+        ...found,
         node,
-        isCritical: problem.isCritical === true,
-      }))
+        isCritical: found.isCritical === true,
+      })
+      const { listed, omitted } = collectSafely(source.find)
+
+      const possibleProblems = omitted === null ? source.latestProblems : omitted.map(toProblem)
+      for (const problem of possibleProblems) this.#unlistedKeys.add(keyOf(problem))
+      source.latestProblems = listed.map(toProblem)
     }
   }
 
   /** Records which problems have appeared or been resolved since the previous call. */
-  recordChanges(status: Pick<Status, 'problems'>): void {
+  recordChanges(status: Pick<Status, 'problems' | 'nodes'>): void {
     const current = [...status.problems.filter(needsEvent), ...this.#list('group')]
     const previous = this.#ongoing
     this.#ongoing = new Map()
 
     for (const problem of current) {
-      // The key omits the message, which may change while the problem lasts.
-      const key = JSON.stringify([problem.code, problem.node, problem.subject])
+      const key = keyOf(problem)
       if (this.#ongoing.has(key)) continue
 
       const ongoing = countOccurrence(problem, previous.get(key))
@@ -101,11 +119,20 @@ export class Problems {
       if (ongoing.checks === checksBeforeEvent) this.#record('warn', formatExplanation(problem), problem)
     }
 
-    for (const [key, { problem, checks }] of previous) {
-      if (checks >= checksBeforeEvent && !this.#ongoing.has(key)) {
+    for (const [key, ongoing] of previous) {
+      const { problem, checks } = ongoing
+      if (checks < checksBeforeEvent || this.#ongoing.has(key)) continue
+
+      // We forget an unlisted problem rather than wait for it, because a source can have any number of them.
+      if (this.#unlistedKeys.has(key)) continue
+
+      if (mayPersist(problem, status.nodes)) {
+        this.#ongoing.set(key, ongoing)
+      } else {
         this.#record('info', `Resolved: ${problem.message}`, problem)
       }
     }
+    this.#unlistedKeys.clear()
   }
 
   #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {
@@ -122,6 +149,28 @@ function needsEvent({ node, isCritical, code }: Problem): boolean {
   return (node !== null || isCritical) && !codesWithOwnEvents.has(code)
 }
 
+/** The key omits the message, which may change while the problem lasts. */
+function keyOf({ code, node, subject }: Problem): string {
+  return JSON.stringify([code, node, subject])
+}
+
+/** Returns whether the nodes' reports leave open that a problem which has left the status still exists. */
+function mayPersist(problem: Problem, nodes: readonly NodeReport[]): boolean {
+  if (problem.code === 'node-lists') {
+    // Unlike the status, this includes the last report of each silent node.
+    const lists = nodes.flatMap(({ nodeList }) => nodeList?.join() ?? [])
+    return new Set(lists).size > 1
+  }
+
+  const report = nodes.find(({ node }) => node === problem.node)
+  if (report === undefined) return false
+  if (report.state === 'silent') return true
+
+  // The lag of a node is only measured while it is ready.
+  if (problem.code === 'lagging') return report.state !== 'ready'
+  return report.problems.some((reported) => keyOf({ ...reported, node: report.node }) === keyOf(problem))
+}
+
 function countOccurrence(problem: Problem, earlier: OngoingProblem | undefined): OngoingProblem {
   if (earlier === undefined) return { problem, checks: 1 }
 
@@ -131,20 +180,21 @@ function countOccurrence(problem: Problem, earlier: OngoingProblem | undefined):
 }
 
 /** Calls a source. If it throws, the failure is reported as a problem rather than crashing the node. */
-function collectSafely(find: FindProblems): FoundProblem[] {
+function collectSafely(find: FindProblems): Collected {
   try {
     return collectBounded(find)
   } catch (error) {
     // This is normal during an upgrade, when the state does not have the version that the service expects.
-    if (error instanceof QuorateError) return []
+    if (error instanceof QuorateError) return { listed: [], omitted: null }
 
     const message = truncateMessage(`A check for problems has failed: ${reasonOf(error)}`)
-    return [{ code: 'check-failed', message, hint: 'Look for a bug in the function given to addProblems' }]
+    const hint = 'Look for a bug in the function given to addProblems'
+    return { listed: [{ code: 'check-failed', message, hint }], omitted: null }
   }
 }
 
 /** Returns up to `listedMax` problems, followed by a summary of any others. */
-function collectBounded(find: FindProblems): FoundProblem[] {
+function collectBounded(find: FindProblems): Collected {
   const problems: FoundProblem[] = []
   for (const problem of find()) {
     problems.push({
@@ -156,14 +206,18 @@ function collectBounded(find: FindProblems): FoundProblem[] {
   }
 
   const firstOmitted = problems[listedMax]
-  if (firstOmitted === undefined) return problems
+  if (firstOmitted === undefined) return { listed: problems, omitted: [] }
 
   const omittedCount = problems.length - listedMax
-  const quantity = omittedCount === countedMax ? `At least ${omittedCount}` : omittedCount
+  const isComplete = omittedCount < countedMax
+  const quantity = isComplete ? omittedCount : `At least ${omittedCount}`
   const summary = {
     code: firstOmitted.code,
     message: `${quantity} more problems of this kind are not listed`,
     hint: 'Fix the listed ones first',
   }
-  return [...problems.slice(0, listedMax), summary]
+  return {
+    listed: [...problems.slice(0, listedMax), summary],
+    omitted: isComplete ? problems.slice(listedMax) : null,
+  }
 }
