@@ -45,7 +45,10 @@ test('64-bit integers accept a number only if it is a safe integer', () => {
 })
 
 test('a float has 32 bits and a double 64, and both accept infinity and NaN', () => {
-  assert.is(roundTrip('float', 0.1), Math.fround(0.1))
+  for (const value of [0.1, -0.3, 1e-7, 1234.567, 2 ** 24, 2 ** 30]) {
+    assert.is(roundTrip('float', value), value)
+  }
+  assert.is(Math.fround(roundTrip('float', Math.PI) as number), Math.fround(Math.PI))
   assert.is(roundTrip('double', 0.1), 0.1)
   assert.is(encode('float', 1).length, 4)
 

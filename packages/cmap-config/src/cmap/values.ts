@@ -16,7 +16,7 @@ export interface CmapValues {
   readonly int64: bigint
   readonly uint64: bigint
 
-  /** A single-precision (32-bit) floating-point number. */
+  /** A single-precision (32-bit) floating-point number. It is read as it was written: 0.1 stays 0.1. */
   readonly float: number
 
   readonly double: number
@@ -97,6 +97,26 @@ function floatCodec(TypedArray: typeof Float32Array | typeof Float64Array): Code
   }
 }
 
+/**
+ * Returns the shortest decimal number that gives this 32-bit float. The float itself is rarely the number that
+ * somebody wrote: 0.1 is stored as 0.10000000149011612, which exceeds a maximum of 0.1.
+ */
+function shortenFloat(float: number): number {
+  // Nine digits identify any float. A large integer such as 2^30 is more likely exact than rounded to as many.
+  const digitsMax = Number.isInteger(float) ? 6 : 9
+
+  for (let digits = 1; digits <= digitsMax; digits++) {
+    const decimal = Number(float.toPrecision(digits))
+    if (Object.is(Math.fround(decimal), float)) return decimal
+  }
+  return float
+}
+
+const float32Codec: Codec = {
+  encode: floatCodec(Float32Array).encode,
+  decode: (bytes) => shortenFloat(new Float32Array(toAligned(bytes))[0] as number),
+}
+
 /** Like cmap_set_string(3), we omit a string's final NUL. The daemon adds one, which `decode` strips. */
 const stringCodec: Codec = {
   encode(value: string) {
@@ -128,7 +148,7 @@ const codecs: Readonly<Record<CmapType, Codec>> = {
   uint32: integerCodec(Uint32Array, Number),
   int64: integerCodec(BigInt64Array, BigInt),
   uint64: integerCodec(BigUint64Array, BigInt),
-  float: floatCodec(Float32Array),
+  float: float32Codec,
   double: floatCodec(Float64Array),
   string: stringCodec,
   binary: binaryCodec,
