@@ -182,7 +182,7 @@ export class LockClient implements AsyncDisposable {
     const outcomes: PromiseSettledResult<void>[] = []
     while (this.#sessions.size > 0) {
       const settled = await Promise.allSettled([...this.#sessions].map((session) => session.close()))
-      outcomes.push(...settled)
+      for (const outcome of settled) outcomes.push(outcome)
     }
     disconnect()
 

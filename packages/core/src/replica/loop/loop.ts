@@ -509,7 +509,8 @@ export class Loop {
   }
 
   #reportApplied(applier: Applier, index: Index): void {
-    this.#inputs.push(...applier.digests, applier.appliedInput())
+    for (const digest of applier.digests) this.#inputs.push(digest)
+    this.#inputs.push(applier.appliedInput())
 
     if (applier.outcomes.length > 0) this.#listener.outcomes(applier.outcomes, applier.costsMs)
     this.#listener.applied(index)
@@ -518,7 +519,7 @@ export class Loop {
   #reportReplayed(replayed: Replayed | null): void {
     const { index, versions } = this.replicated
     this.compaction?.recordApplied(replayed?.logSize ?? emptyLogSize, versions.machine)
-    if (replayed !== null) this.#inputs.push(...replayed.digests)
+    for (const digest of replayed?.digests ?? []) this.#inputs.push(digest)
 
     this.#listener.replayed(index)
     this.#reportApplied(this.#createApplier(), index)

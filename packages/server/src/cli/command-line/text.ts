@@ -67,7 +67,9 @@ export function print(stream: Output, data: string | Uint8Array): boolean {
 export function table(rows: readonly (readonly string[])[]): string {
   const safeRows = rows.map((row) => row.map(plain))
   const firstRow = safeRows[0] ?? []
-  const widths = firstRow.map((_, column) => Math.max(...safeRows.map((row) => row[column]?.length ?? 0)))
+  const widths = firstRow.map((_, column) =>
+    safeRows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0),
+  )
 
   const lines = safeRows.map((row) => {
     const cells = row.map((cell, column) => cell.padEnd(widths[column] ?? 0))
