@@ -15,6 +15,7 @@
 import type { AttemptInfo, JobSpec, RunStatus } from '@quorate/client'
 import type { Context, EffectOutcome } from '@quorate/core'
 import { endRun } from './history.ts'
+import { storedLossMessage } from './losses.ts'
 import { findCapableNodes, requiredLabels } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { findObstacle, policyOf, retryDelayMs } from './policy.ts'
@@ -291,7 +292,7 @@ export function listAttempts(run: Run): AttemptInfo[] {
 function parseOutcome(outcome: EffectOutcome<Partial<AttemptResult> | null>): Ending {
   switch (outcome.status) {
     case 'lost':
-      return { status: 'lost', message: 'Its node was lost or restarted' }
+      return { status: 'lost', message: storedLossMessage }
     case 'timed-out':
     case 'stopped':
       return { status: outcome.status, message: '' }

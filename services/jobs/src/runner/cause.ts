@@ -3,6 +3,7 @@
 
 import { stripVTControlCharacters } from 'node:util'
 import type { DescribedCause } from '@quorate/client'
+import { presentMessage } from '../machine/losses.ts'
 import type { AttemptInput, JobCause } from '../machine/state.ts'
 
 const eventPhrases = {
@@ -29,7 +30,7 @@ export function describeCause(input: AttemptInput, pageUrl: string | null): Desc
 
   const sanitized: JobCause = {
     ...cause,
-    message: sanitize(cause.message),
+    message: sanitize(presentMessage(cause.message)),
     output: sanitize(cause.output),
     host: cause.host && sanitize(cause.host),
   }

@@ -4,6 +4,7 @@
 import type { FoundProblem } from '@quorate/server'
 import { findMissingCause } from '../machine/dependents.ts'
 import { isFailure } from '../machine/history.ts'
+import { presentMessage } from '../machine/losses.ts'
 import { findCapableNodes, requiredLabels } from '../machine/nodes.ts'
 import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
 import { isOnHold } from '../runner/labels.ts'
@@ -63,7 +64,7 @@ function describeFailure({ status, node, message, exitCode }: Run): string {
   let phrase = `${failurePhrases[status]}`
   if (node !== null) phrase += ` on node ${node}`
 
-  if (message !== '') return `${phrase}: ${message}`
+  if (message !== '') return `${phrase}: ${presentMessage(message)}`
   if (exitCode !== null) return `${phrase}: exit code ${exitCode}`
   return phrase
 }

@@ -3,6 +3,7 @@
 
 import { z } from 'zod'
 import { jobEvent, jobSpec } from '../machine/job-spec.ts'
+import { presentMessage } from '../machine/losses.ts'
 
 export const runId = z.int().min(0)
 export const searchText = z.string().max(1_000).optional()
@@ -13,6 +14,8 @@ export type JobState = z.infer<typeof jobState>
 
 /** Milliseconds since 1970. */
 const timestamp = z.number()
+
+const runMessage = z.string().overwrite(presentMessage)
 
 /** The causes that look the same in the history and to a handler. */
 const plainCauses = [
@@ -26,7 +29,7 @@ const jobCause = z.object({
   job: z.string(),
   on: jobEvent,
   run: z.number().nullable().describe('Run of that job; `null` for the event `overdue`, which has none'),
-  message: z.string(),
+  message: runMessage,
 })
 
 const describedCause = z
@@ -83,7 +86,7 @@ export const runInfo = z
       .discriminatedUnion('type', [...plainCauses, jobCause])
       .describe('The reason why the run was started'),
     status: runStatus,
-    message: z.string().describe('Why it waits, was skipped or has failed; may be empty'),
+    message: runMessage.describe('Why it waits, was skipped or has failed; may be empty'),
     node: z
       .number()
       .nullable()

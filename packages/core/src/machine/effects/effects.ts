@@ -478,12 +478,21 @@ function decodeDoneInput({ effect, outcome }: EndedEffect): readonly unknown[] {
   return [decode(effect.input), decode(outcome)]
 }
 
+/** The state keeps this wording, because a log entry must give the same state in every build. */
+const storedLossMessage = 'Its node was lost or restarted'
+
+/** Returns an effect's `lastError` as people should see it. */
+export function presentLastError({ lastError }: Pick<Effect, 'lastError'>): string | null {
+  if (lastError !== storedLossMessage) return lastError
+  return `${lastError}, or commits were too slow to renew its lease`
+}
+
 /** Explains why an attempt did not succeed. The outcome comes from a command, so `error` may be anything. */
 function describeFailure(outcome: EffectOutcome): string {
   if (outcome.status === 'failed' && typeof outcome.error === 'string') {
     return outcome.error.slice(0, errorLengthMax)
   }
-  return outcome.status === 'lost' ? 'Its node was lost or restarted' : 'It did not finish in time'
+  return outcome.status === 'lost' ? storedLossMessage : 'It did not finish in time'
 }
 
 function compareSequences(a: Effect, b: Effect): number {

@@ -5,7 +5,7 @@
 // what belongs to one prefix, and strip it. The empty prefix selects the whole machine.
 
 import { decode } from '../data/decode.ts'
-import { type Effect, isReserved } from '../effects/effects.ts'
+import { type Effect, isReserved, presentLastError } from '../effects/effects.ts'
 import type { ReplicatedState } from '../state/replicated-state.ts'
 import { decodeTimer, type Timer } from '../state/timers.ts'
 
@@ -98,7 +98,7 @@ export function* listEffects(
       bytes: input.length,
       labels: [...effect.labels],
       attempt: effect.attempt,
-      lastError: effect.lastError,
+      lastError: presentLastError(effect),
       nodeid: worker?.nodeid ?? null,
       dueMs: waitsUntilMs === null ? null : waitsUntilMs + timeOfDayOffsetMs,
     }

@@ -5,6 +5,7 @@ import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { listAttempts } from '../../machine/attempts.ts'
 import { jobName } from '../../machine/job-spec.ts'
+import { presentMessage } from '../../machine/losses.ts'
 import { outputOf } from '../../machine/output.ts'
 import { isOpen, type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { define } from '../define.ts'
@@ -60,7 +61,7 @@ export const runQueries = {
       const matchesFilters = (run: Run, state: ReadonlyJobsState): boolean =>
         scope.has(run.job) &&
         (status === undefined || run.status === status) &&
-        (text === undefined || matchesText(run.message) || matchesText(outputOf(state, run)))
+        (text === undefined || matchesText(presentMessage(run.message)) || matchesText(outputOf(state, run)))
 
       return call.page(
         page,
