@@ -101,6 +101,12 @@ function createTarget<Owner extends Mount>(service: Owner, key: string): Target<
   }
 }
 
+/** Returns the running operation's own message for an oversized input, if it has one. */
+export function explainTooLarge({ service, key }: Target): string | undefined {
+  const instance = service.instances.find(({ node }) => node.isRunning && node.isReadable)
+  return instance?.version.operations.get(key)?.explainTooLarge?.(instance.node.state)
+}
+
 /** Returns whether a running call stops as soon as its credential ends in this way (C1.9). */
 function interrupts(end: CredentialEnd, operation: AnyOperation): boolean {
   if (operation.survivesCredential) return false

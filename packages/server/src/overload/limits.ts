@@ -106,4 +106,5 @@ export class Quota {
  * Returns whether an identity is limited to a share of common resources, such as the space for keys. Only
  * unrestricted operators are exempt, because they could delete other clients' data anyway.
  */
-export const hasShare = ({ role, prefixes }: Identity): boolean => role !== 'operator' || prefixes !== null
+export const hasShare = ({ role, prefixes }: Pick<Identity, 'role' | 'prefixes'>): boolean =>
+  role !== 'operator' || prefixes !== null

@@ -60,6 +60,12 @@ export interface CommandOptions<M, Input> {
   readonly inputBytesMax?: number
 
   /**
+   * Returns the error message for an input that exceeds `inputBytesMax`. Use it if a setting imposes a lower
+   * limit, which the message should then name. Default: a message that names `inputBytesMax`.
+   */
+  explainTooLarge?(state: StateOf<M>): string
+
+  /**
    * Makes a blocking command. After the rejection `on`, the node waits until `when` holds, and submits the
    * command again. The client gets this rejection only when its `holdMs` is over, or the node shuts down.
    */

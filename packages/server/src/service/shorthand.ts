@@ -231,6 +231,7 @@ const knownOptions: Readonly<Record<Kind, readonly (keyof RunOperation | keyof W
     'idempotent',
     'audit',
     'inputBytesMax',
+    'explainTooLarge',
     'survivesCredential',
     'isShorthand',
   ],

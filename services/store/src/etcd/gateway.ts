@@ -82,6 +82,7 @@ export function addGatewayRoutes(
 function translateOrLog(error: unknown, request: FastifyRequest): RpcError {
   const { statusCode = 500, code, message } = error as FastifyError
   if (code === 'ERR_STREAM_PREMATURE_CLOSE') return new RpcError('cancelled', 'The client has disconnected')
+  if (code === 'FST_ERR_CTP_BODY_TOO_LARGE') return etcdError('requestTooLarge')
 
   const isRejectedByFastify = statusCode < 500
   const cause = isRejectedByFastify ? new RequestError(400, 'bad-request', message) : error

@@ -63,8 +63,17 @@ export function findQuota({ bytesMax }: Settings, stateBytesMax: number): Quota 
   return { bytesMax, setting: 'store.bytesMax' }
 }
 
-/** Returns the share of each identity. Only the default is capped, so an operator can configure more. */
-export function findShare({ bytesPerClientMax }: Settings, stateBytesMax: number): Quota {
+/**
+ * Returns an identity's share, or `null` if it is exempt. Only the default is capped, so an operator can
+ * configure more.
+ */
+export function findShare(
+  { bytesPerClientMax }: Settings,
+  { hasShare }: Caller,
+  stateBytesMax: number,
+): Quota | null {
+  if (!hasShare) return null
+
   const setting = 'store.bytesPerClientMax'
   const isDefault = bytesPerClientMax === defaultSettings.bytesPerClientMax
   if (!isDefault) return { bytesMax: bytesPerClientMax, setting }
@@ -91,7 +100,7 @@ export function checkAlarm({ isAlarmRaised }: StoreState): void {
  *
  * @throws {Rejection} `full`
  */
-export function checkRoom(state: StoreState, { name, hasShare }: Caller, stateBytesMax: number): void {
+export function checkRoom(state: StoreState, caller: Caller, stateBytesMax: number): void {
   checkAlarm(state)
 
   const quota = findQuota(state.settings, stateBytesMax)
@@ -99,11 +108,11 @@ export function checkRoom(state: StoreState, { name, hasShare }: Caller, stateBy
     const problem = `The store has reached its quota of ${quota.bytesMax} bytes (${quota.setting})`
     reject('full', `${problem}. ${roomAdvice}`)
   }
-  if (!hasShare) return
 
-  const share = findShare(state.settings, stateBytesMax)
+  const { name } = caller
+  const share = findShare(state.settings, caller, stateBytesMax)
   const usedBytes = state.accounts.get(name) ?? 0
-  if (usedBytes >= share.bytesMax) {
+  if (share !== null && usedBytes >= share.bytesMax) {
     const problem = `'${name}' has reached its share of ${share.bytesMax} bytes (${share.setting})`
     reject('full', `${problem}. ${roomAdvice}`)
   }

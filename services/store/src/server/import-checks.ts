@@ -56,10 +56,11 @@ export function* checkGrowth(
   node: StoreNode,
   state: StoreState,
   growth: Growth,
-  { name, hasShare }: Caller,
+  caller: Caller,
 ): Pausable<void> {
   checkAlarm(state)
 
+  const { name } = caller
   const neededBytes = estimateGrowth(growth, name)
   const checkLimit = ({ bytesMax, setting }: Quota, usedBytes: number): void => {
     const freeBytes = bytesMax - usedBytes
@@ -69,7 +70,9 @@ export function* checkGrowth(
   const keptBytes = growth.replaced === null ? state.bytes : yield* measureKept(state, growth.replaced)
   const { memory } = node.replica.status
   checkLimit(findQuota(state.settings, memory.bytesMax), keptBytes)
-  if (hasShare) checkLimit(findShare(state.settings, memory.bytesMax), state.accounts.get(name) ?? 0)
+
+  const share = findShare(state.settings, caller, memory.bytesMax)
+  if (share !== null) checkLimit(share, state.accounts.get(name) ?? 0)
 
   const releasedBytes = state.bytes - keptBytes
   const groupBytes = Math.max(0, memory.bytes - releasedBytes)

@@ -14,7 +14,7 @@ import {
 } from '../machine/state.ts'
 
 /** Reduces an identity to the facts that the replicated machine needs. */
-export const toCaller = (identity: Identity): Caller => ({
+export const toCaller = (identity: Pick<Identity, 'name' | 'role' | 'prefixes'>): Caller => ({
   name: identity.name,
   hasShare: hasShare(identity),
 })

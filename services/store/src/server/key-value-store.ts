@@ -266,10 +266,13 @@ class TransactionChecker {
 
 /** @throws {RequestError} `body-too-large` if the value of a single put exceeds `requestBytesMax` */
 export function checkValueSize({ state }: StoreNode, value: Uint8Array): void {
-  const { requestBytesMax } = state.settings
-  if (value.length > requestBytesMax) {
-    throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
+  if (value.length > state.settings.requestBytesMax) {
+    throw new RequestError(413, 'body-too-large', describeValueLimit(state))
   }
+}
+
+export function describeValueLimit({ settings }: Pick<StoreState, 'settings'>): string {
+  return `A value must have at most ${settings.requestBytesMax} bytes (store.requestBytesMax)`
 }
 
 function resultCompactedError(state: StoreState): RequestError {

@@ -19,7 +19,7 @@ import { type DecodedContent, decodeContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
 import { checkGrowth, checkLeases } from './import-checks.ts'
 import { KeyScope, toCaller } from './key-scope.ts'
-import { checkValueSize, type KeyValueStore, type StoreNode } from './key-value-store.ts'
+import { checkValueSize, describeValueLimit, type KeyValueStore, type StoreNode } from './key-value-store.ts'
 import {
   findEntry,
   findListStart,
@@ -98,6 +98,7 @@ export const commands = {
     role: 'client',
     names: keyFromInput,
     inputBytesMax,
+    explainTooLarge: describeValueLimit,
     input: keyPut,
     result: z.object({ revision: modRevision }),
     run(input, { node, identity, submit }) {
@@ -138,6 +139,7 @@ export const commands = {
     role: 'client',
     names: 'scoped',
     inputBytesMax,
+    explainTooLarge: describeRequestLimit,
     input: strict({
       keys: z.preprocess(untilInvalid<KeyContent>(keyContent), z.array(keyContent).min(1)),
       dryRun,
@@ -160,6 +162,7 @@ export const commands = {
     role: 'operator',
     audit: ['revision'],
     inputBytesMax,
+    explainTooLarge: describeRequestLimit,
     input: importPart,
     result: z.object({ revision: z.number().describe('New revision of the store') }),
     async run(part, { node, identity, submit }) {
@@ -176,6 +179,7 @@ export const commands = {
     idempotent: true,
     audit: ['revision'],
     inputBytesMax,
+    explainTooLarge: describeRequestLimit,
     input: strict({
       ...importPart.shape,
       leases: z.preprocess(untilInvalid<z.input<typeof countedLease>>(countedLease), z.array(countedLease)),
@@ -370,11 +374,13 @@ function checkRequestSize({ state }: StoreNode, puts: readonly DecodedContent[])
     if (puts.length > 1) bytes += key.length
   }
 
-  const { requestBytesMax } = state.settings
-  if (bytes > requestBytesMax) {
-    const message = `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`
-    throw new RequestError(413, 'too-large', message)
+  if (bytes > state.settings.requestBytesMax) {
+    throw new RequestError(413, 'too-large', `${describeRequestLimit(state)} (got ${bytes})`)
   }
+}
+
+function describeRequestLimit({ settings }: Pick<StoreNode['state'], 'settings'>): string {
+  return `The keys and values of a request must have at most ${settings.requestBytesMax} bytes`
 }
 
 /**

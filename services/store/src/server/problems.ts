@@ -4,6 +4,7 @@
 import { addGauges, type FoundProblem } from '@quorate/server'
 import { checkQuota } from '@quorate/server/conventions'
 import { findQuota, findShare, isFull, type Quota, roomAdvice } from '../machine/quotas.ts'
+import { toCaller } from './key-scope.ts'
 import type { StoreNode } from './key-value-store.ts'
 
 const manualAlarmProblem: FoundProblem = {
@@ -44,13 +45,18 @@ function findStoreProblems(node: StoreNode): FoundProblem[] {
   return checkQuota('store', 'The store', bytes, quota.bytesMax, formatHint(quota))
 }
 
-function* findShareProblems({ state, replica }: StoreNode): Generator<FoundProblem> {
-  const share = findShare(state.settings, replica.status.memory.bytesMax)
-  const hint = formatHint(share)
+/** Only stored identities are checked. The other accounts belong to root, or to identities that were revoked. */
+function* findShareProblems({ state, replica, identities }: StoreNode): Generator<FoundProblem> {
+  const stateBytesMax = replica.status.memory.bytesMax
 
-  for (const [name, bytes] of state.accounts) {
+  for (const identity of identities.list()) {
+    const share = findShare(state.settings, toCaller(identity), stateBytesMax)
+    if (share === null) continue
+
+    const { name } = identity
     const title = `The share of '${name}' in the store`
-    for (const problem of checkQuota('share', title, bytes, share.bytesMax, hint)) {
+    const bytes = state.accounts.get(name) ?? 0
+    for (const problem of checkQuota('share', title, bytes, share.bytesMax, formatHint(share))) {
       yield { ...problem, subject: { kind: 'identities', name } }
     }
   }

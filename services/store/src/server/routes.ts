@@ -18,7 +18,7 @@ import { requestBytesLimit } from '../machine/settings.ts'
 import type { DeleteInput } from '../machine/single-keys.ts'
 import { encodeKey, toValue } from '../machine/state.ts'
 import { toCaller } from './key-scope.ts'
-import { checkValueSize, type StoreHost } from './key-value-store.ts'
+import { checkValueSize, describeValueLimit, type StoreHost } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
 import {
   expiresAtMs,
@@ -113,7 +113,10 @@ function addPutRoute(app: Routes, { node, run }: StoreHost): void {
         response: { 200: writeResult, 201: writeResult, ...failures },
       },
       bodyLimit: requestBytesLimit,
-      ...allow('client', { keys: '*' }),
+      config: {
+        ...allow('client', { keys: '*' }).config,
+        explainTooLarge: () => (node.isReadable ? describeValueLimit(node.state) : undefined),
+      },
     },
     async (request, reply) => {
       const { params, query, body } = request

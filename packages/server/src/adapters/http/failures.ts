@@ -3,10 +3,17 @@
 
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
-import type { ConnectionError, FastifyError, FastifyInstance } from 'fastify'
+import type { ConnectionError, FastifyError, FastifyInstance, FastifyRequest } from 'fastify'
 import type { Failures } from '../../dispatch/failures.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
 import { RequestError } from '../../errors.ts'
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Returns the message for a body that exceeds `bodyLimit`, if the real limit is lower. */
+    explainTooLarge?: () => string | undefined
+  }
+}
 
 /** Installs the handlers for errors and unknown routes. */
 export function handleFailures(app: FastifyInstance, failures: Failures): void {
@@ -21,7 +28,7 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
     const isFromFramework = statusCode < 500 && !(error instanceof RequestError)
     const failure =
       isFromFramework || hasDisconnected
-        ? describeFrameworkError(error, request.routeOptions.bodyLimit)
+        ? describeFrameworkError(error, request.routeOptions)
         : failures.describe(error)
 
     return reply.code(failure.status).headers(failure.headers).send(formatFailure(failure))
@@ -37,10 +44,11 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
 /** Describes a Fastify error, such as a body that is not JSON or is too large. */
 function describeFrameworkError(
   { statusCode = 400, message }: FastifyError,
-  bodyBytesMax: number,
+  { bodyLimit, config }: FastifyRequest['routeOptions'],
 ): RequestError {
   if (statusCode === 413) {
-    return new RequestError(413, 'body-too-large', `The body must have at most ${bodyBytesMax} bytes`)
+    const explanation = config.explainTooLarge?.() ?? `The body must have at most ${bodyLimit} bytes`
+    return new RequestError(413, 'body-too-large', explanation)
   }
   if (statusCode === 415) {
     return new RequestError(415, 'bad-request', 'Send JSON, with the header content-type: application/json')

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { typedJson } from '@quorate/client/internal'
 import type { FastifyReply } from 'fastify'
 import type { Dispatcher } from '../../dispatch/dispatcher.ts'
-import type { Target } from '../../dispatch/services.ts'
+import { explainTooLarge, type Target } from '../../dispatch/services.ts'
 import { strict } from '../../service/schemas.ts'
 import { addJsonParser } from './read-requests.ts'
 import { HttpPeer, readCall } from './requests.ts'
@@ -43,6 +43,7 @@ function addTargetRoutes(app: Routes, dispatcher: Dispatcher, target: Target): v
         dispatchedAudit: target.audit,
         isSafe,
         findUserSources,
+        explainTooLarge: () => explainTooLarge(target),
       },
       handler: (_, reply) => respond(dispatcher, target, reply),
     })
