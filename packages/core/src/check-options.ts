@@ -43,7 +43,8 @@ export function unknownName(
   return `there is no ${prefix}${unknown}. ${hint}`
 }
 
-function findSimilarName(name: string, validNames: readonly string[]): string | undefined {
+/** Returns the valid name that `name` is probably a misspelling of, if there is one. */
+export function findSimilarName(name: string, validNames: readonly string[]): string | undefined {
   const distanceTo = (candidate: string): number => leven(name.toLowerCase(), candidate.toLowerCase())
   const [closest] = validNames.toSorted((a, b) => distanceTo(a) - distanceTo(b))
   if (closest === undefined) return undefined

@@ -18,18 +18,23 @@ import { ownBuild } from './build/own-build.ts'
 import { duration } from './command-line/duration.ts'
 import { exitCodes } from './command-line/exit-codes.ts'
 import {
+  type AnyCommand,
   CliError,
   type Command,
   createCli,
+  InvalidArgumentError,
   Option,
   openProcessIo,
   readEnvironment,
   runWithIo,
   sameSignalMs,
+  splitList,
   UsageError,
   wholeNumber,
 } from './command-line/index.ts'
+import { checkSettingsFile, checkVariables } from './environment.ts'
 import { isJournal } from './host/journal.ts'
+import { locateSettings } from './host/settings.ts'
 import { type LogFormat, openLog } from './log.ts'
 import type { StartOptions } from './start/options.ts'
 import { type StartedNode, startNode } from './start/start-node.ts'
@@ -217,7 +222,7 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
   program.addOptions?.(cli)
 
   return addCommonOptions(cli, program).action((options) =>
-    runNodeProcess(program, options as typeof options & Own),
+    runNodeProcess(program, cli, options as typeof options & Own),
   )
 }
 
@@ -268,10 +273,9 @@ function addCommonOptions<M extends Machine, Own>(cli: Command, program: Service
     )
     .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
     .option(
-      '--allow-host <name>',
-      "accept requests to this host name; repeat the option for each name. Addresses, localhost and this host's own name are always accepted",
-      // An environment variable may contain several names, separated by spaces.
-      (added, hosts: string[] = []) => [...hosts, ...added.toLowerCase().split(/\s+/)],
+      '--allow-host <names>',
+      "accept requests to these host names, such as a.example.com,b.example.com. Addresses, localhost and this host's own name are always accepted",
+      addHostNames,
     )
     .option(
       '--tls-cert <file>',
@@ -312,9 +316,23 @@ function addCommonOptions<M extends Machine, Own>(cli: Command, program: Service
     )
 }
 
+function addHostNames(text: string, earlierNames: readonly string[] = []): string[] {
+  const names = splitList(text.toLowerCase())
+
+  // A URL, a name with a port or a wildcard would never match a request. An IPv6 address does no harm.
+  const isValid = (name: string): boolean => /^[\w.-]*$|^\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?$/.test(name)
+  if (!names.every(isValid)) {
+    throw new InvalidArgumentError(
+      'It must be host names without a port, such as a.example.com,b.example.com.',
+    )
+  }
+  return [...earlierNames, ...names]
+}
+
 /** Applies the process-wide settings for a node, opens the log, and runs the node. */
 async function runNodeProcess<M extends Machine, Own>(
   program: ServiceCli<M, Own>,
+  cli: AnyCommand,
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
@@ -325,13 +343,18 @@ async function runNodeProcess<M extends Machine, Own>(
   const log = await openLog(options.logFormat ?? defaultLogFormat)
   process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
 
-  await runUntilStopped(program, options, log).catch((error: Error) => {
+  try {
+    checkVariables(cli, log)
+    if (isJournal()) checkSettingsFile(locateSettings(cliName()))
+
+    await runUntilStopped(program, options, log)
+  } catch (error) {
     if (!isJournal()) throw error
 
     // `doctor` looks for the last line with error priority, and only lines from the log have a priority.
-    log.error(error.message)
+    log.error((error as Error).message)
     throw new CliError(error instanceof CliError ? error.exitCode : exitCodes.failure)
-  })
+  }
 }
 
 async function runUntilStopped<M extends Machine, Own>(

@@ -4,7 +4,12 @@
 import type { JobKind, RunnerOptions } from '@quorate/jobs'
 import { jobKinds } from '@quorate/jobs/internal'
 import { jobSpec } from '@quorate/jobs/internal/spec'
-import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/internal/command-line'
+import {
+  type Command,
+  InvalidArgumentError,
+  splitList,
+  wholeNumber,
+} from '@quorate/server/internal/command-line'
 
 export interface JobOptions {
   readonly privileged?: string | undefined
@@ -66,8 +71,4 @@ function parseKinds(text: string): JobKind[] {
 
 function isJobKind(name: string): name is JobKind {
   return jobKinds.some((kind) => kind === name)
-}
-
-function splitList(text: string): string[] {
-  return text.split(',').map((item) => item.trim())
 }

@@ -244,9 +244,14 @@ export function wholeNumber({
   }
 }
 
+/** Splits the value of an option into its items, which commas or spaces separate. An item can be empty. */
+export function splitList(text: string): string[] {
+  return text.trim().split(/\s*,\s*|\s+/)
+}
+
 /** Parses a list of node ids, such as `1,2,3`. */
 export function nodeids(text: string): number[] {
-  return text.split(',').map(wholeNumber({ min: 1 }))
+  return splitList(text).map(wholeNumber({ min: 1 }))
 }
 
 /** Parses a decimal number greater than zero. */

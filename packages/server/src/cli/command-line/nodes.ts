@@ -7,7 +7,14 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
 import type { ClientOptions, ServiceError, TlsOptions } from '@quorate/client'
 import { isExposedUrl, listNodeProblems } from '@quorate/client/internal'
-import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
+import {
+  type AnyCommand,
+  InvalidArgumentError,
+  Option,
+  readEnvironment,
+  splitList,
+  UsageError,
+} from './index.ts'
 
 interface ParsedOptions {
   readonly url: readonly string[]
@@ -247,7 +254,7 @@ function readClientCertificate(
 }
 
 function parseUrls(text: string): readonly string[] {
-  const urls = text.trim().split(/\s+/)
+  const urls = splitList(text)
 
   for (const url of urls) {
     if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url)) {
@@ -261,13 +268,19 @@ function parseUrls(text: string): readonly string[] {
 }
 
 /**
- * Reads a text file that the user named in an option.
+ * Reads a token or a PEM file that the user named in an option. It need not be valid UTF-8, because OpenSSL
+ * writes other bytes between the blocks of a PEM file.
  *
  * @throws {UsageError} if the file cannot be read
  */
 export function readFileArgument(path: string): string {
+  return new TextDecoder().decode(readBytesArgument(path))
+}
+
+/** @throws {UsageError} if the file cannot be read */
+export function readBytesArgument(path: string): Uint8Array {
   try {
-    return readFileSync(path, 'utf8')
+    return readFileSync(path)
   } catch (error) {
     throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
   }

@@ -26,4 +26,13 @@ TWICE=last`
   })
 })
 
+test('text after a closing quote belongs to the value, as it does for systemd', () => {
+  equal(parseSettings(`A="/srv/"data\nB='a' "b"\nC="/srv" # note\nD="d"  \n`), {
+    A: '/srv/data',
+    B: 'ab',
+    C: '/srv# note',
+    D: 'd',
+  })
+})
+
 test.run()

@@ -2,8 +2,14 @@
 
 import { readFileSync } from 'node:fs'
 
-/** Matches `NAME=VALUE`, where the value is single-quoted, double-quoted or unquoted. */
-const assignment = /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)"|((?:[^\n\\]|\\.)*))/gms
+/** Matches a single-quoted or double-quoted part of a value, with the spaces that follow it. */
+const quotedPart = /(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*/gs
+
+/** Matches `NAME=VALUE`, where the value consists of any number of quoted parts and an unquoted rest. */
+const assignment = new RegExp(
+  String.raw`^[ \t]*(?<name>\w+)[ \t]*=[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<rest>(?:[^\n\\]|\\.)*)`,
+  'gms',
+)
 
 const doubleQuotedEscape = /\\(["\\`$\n])/g
 const unquotedEscape = /\\(.)/gs
@@ -19,11 +25,21 @@ export function readSettings(name: string): Readonly<Record<string, string>> {
 
 /** Like `readSettings`, for a file at any path. */
 export function readEnvironmentFile(path: string): Readonly<Record<string, string>> {
+  // Like systemd, we allow any bytes in a comment.
+  return parseSettings(new TextDecoder().decode(readIfPermitted(path)))
+}
+
+/** Returns the name of a variable that follows a byte order mark. systemd ignores such a variable. */
+export function findMarkedVariable(path: string): string | undefined {
+  return /^\ufeff[ \t]*(\w+)[ \t]*=/.exec(readIfPermitted(path).toString())?.[1]
+}
+
+function readIfPermitted(path: string): Buffer {
   try {
-    return parseSettings(readFileSync(path, 'utf8'))
+    return readFileSync(path)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'EACCES' || code === 'EISDIR') return {}
+    if (code === 'ENOENT' || code === 'EACCES' || code === 'EISDIR') return Buffer.alloc(0)
     throw error
   }
 }
@@ -36,12 +52,14 @@ export function parseSettings(text: string): Record<string, string> {
   return Object.fromEntries([...text.matchAll(assignment)].map(parseAssignment))
 }
 
-function parseAssignment(match: RegExpMatchArray): [name: string, value: string] {
-  const [, name = '', singleQuoted, doubleQuoted, unquoted = ''] = match
+function parseAssignment({ groups = {} }: RegExpMatchArray): [name: string, value: string] {
+  const { name = '', quoted = '', rest = '' } = groups
 
-  if (singleQuoted !== undefined) return [name, singleQuoted]
-  if (doubleQuoted !== undefined) return [name, resolveEscapes(doubleQuoted, doubleQuotedEscape)]
-  return [name, resolveEscapes(unquoted.trimEnd(), unquotedEscape)]
+  const start = quoted.replace(
+    quotedPart,
+    (_, single: string | undefined, double: string) => single ?? resolveEscapes(double, doubleQuotedEscape),
+  )
+  return [name, start + resolveEscapes(rest.trimEnd(), unquotedEscape)]
 }
 
 function resolveEscapes(value: string, pattern: RegExp): string {
