@@ -28,7 +28,7 @@ my $REQUEST_TIMEOUT_SECONDS = 10;
 
 # Text up to the next brace that is not part of a comment.
 my $plain = qr/(?:^[ \t]*#.*|[^{}])*+/m;
-my $node_block = qr/^[ \t]*node\s*\{$plain\}[ \t]*\n/m;
+my $node_block = qr/^[ \t]*node\s*\{$plain\}[ \t\r]*\n/m;
 
 umask 022;
 # After "leave", the service is no longer there to read the response.
@@ -167,6 +167,7 @@ sub handle_request {
 
   open(my $file, '<', $path) or die "Cannot read $path: $!\n";
   $conf = do { local $/; <$file> };
+  $conf =~ s/\A\xEF\xBB\xBF//; # A byte order mark.
   $conf =~ /^# Managed by "quorate cluster"/m or die qq{"quorate cluster" does not manage $path\n};
   return leave() if $request eq "leave\n";
 

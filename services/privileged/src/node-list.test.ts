@@ -127,4 +127,16 @@ test('a host without a data directory can leave', async () => {
   equal(readdirSync(join(editor.folder, 'etc')), [])
 })
 
+test('a file with a byte order mark, with CRLF or without a final newline is edited like any other', async () => {
+  const conf = formatConf(founder, formatNode(2, 'b'))
+
+  for (const saved of [`\ufeff${conf}`, conf.replaceAll('\n', '\r\n'), conf.trimEnd()]) {
+    await using editor = await openEditor(saved)
+
+    match(await editor.tryEdit([entry(3, 'b')]), /Another node has the name b/)
+    is(await editor.tryEdit([entry(3, 'c')], [2]), 'accepted')
+    is(editor.read().replaceAll('\r', '').trimEnd(), formatConf(founder, formatNode(3, 'c')).trimEnd())
+  }
+})
+
 test.run()

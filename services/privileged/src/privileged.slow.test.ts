@@ -88,6 +88,16 @@ rootTest('only listed users are permitted, and changing the list needs no restar
   ])
 })
 
+rootTest('a user list may have a byte order mark, CRLF and no final newline', async () => {
+  await using opened = await open()
+  const { launcher, usersFile } = opened
+
+  writeFileSync(usersFile, '\ufeffbin\r\n# A comment\r\ndaemon')
+
+  is((await run(launcher, 'id -un', { user: 'bin' }))[1], 'bin\n')
+  await waitUntil(() => launcher.users.join() === 'bin,daemon')
+})
+
 rootTest('a user list that anyone but root can write permits nobody', async () => {
   await using opened = await open()
   const { launcher, usersFile } = opened

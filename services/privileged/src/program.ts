@@ -98,9 +98,9 @@ sub read_users {
   open(my $file, '<', $users_file) or die "Cannot read $users_file: $!\n";
   my (undef, undef, $mode, undef, $owner) = stat $file;
   die "$users_file must belong to root, and only root may write it\n" if $owner != 0 || $mode & 022;
-  # Ignore comments, surrounding whitespace and empty lines.
 
-  my @users = grep { length } map { s/#.*//sr =~ s/^\s+|\s+$//gr } <$file>;
+  # Ignore a byte order mark, comments, surrounding whitespace and empty lines.
+  my @users = grep { length } map { s/\A\xEF\xBB\xBF|#.*//gsr =~ s/^\s+|\s+$//gr } <$file>;
   for my $user (@users) {
     $user =~ /^\w[\w.@-]{0,99}$/ or die "Each line of $users_file must be the name of one user (got '$user')\n";
   }

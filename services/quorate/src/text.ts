@@ -1,6 +1,5 @@
 // Helpers for reading text from files and formatting it for the terminal.
 
-import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { CliError, type Io, plain } from '@quorate/server/internal/command-line'
@@ -36,9 +35,13 @@ export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array>
   }
 }
 
-/** Reads a text file, and treats a missing file as empty. */
+/**
+ * Reads a host's configuration file, and treats a missing file as empty. It need not be valid UTF-8, because
+ * Corosync allows any bytes in a comment.
+ */
 export function readTextOrEmpty(path: string): string {
-  return readIfExists(path)?.toString() ?? ''
+  const content = readIfExists(path)
+  return content === null ? '' : new TextDecoder().decode(content)
 }
 
 /** Reads a JSON file without validating its shape. Returns `null` if the file is missing. */
@@ -48,13 +51,17 @@ export function readJsonOrNull<T>(path: string): T | null {
 }
 
 /**
- * Decodes UTF-8. `subject` and `advice` make up the error message.
+ * Decodes a user's file, without its byte order mark.
  *
- * @throws {Error} if the data is not valid UTF-8, because decoding would silently alter it
+ * @param source names the file in the error message
+ * @throws {CliError} if the data is not valid UTF-8, because decoding would silently alter it
  */
-export function decodeText(data: Uint8Array, subject: string, advice: string): string {
-  if (!isUtf8(data)) throw new Error(`${subject} must be UTF-8 text. ${advice}`)
-  return Buffer.from(data).toString()
+export function decodeText(data: Uint8Array, source: string): string {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(data)
+  } catch {
+    throw new CliError(exitCodes.failure, `${source} must be UTF-8 text. Convert it, for example with iconv`)
+  }
 }
 
 /** Collapses a value into a single printable line, and truncates it if it is long. */

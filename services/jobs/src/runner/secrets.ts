@@ -7,7 +7,7 @@ import type { RunAttempt } from './attempt.ts'
 const secretBytesMax = 64 * 1024
 
 /**
- * Returns the contents of a file, without its trailing newline.
+ * Returns the contents of a file, without its byte order mark and its trailing newline.
  *
  * @throws {Error} if the job's user cannot read the file, or it is too large or not text. The message never
  * quotes the contents
@@ -35,13 +35,14 @@ export async function readSecret(
   }
 
   const data = Buffer.concat(chunks)
-  const text = data.toString()
-  const isValidUtf8 = data.equals(Buffer.from(text))
-  if (data.length > secretBytesMax || text.includes('\0') || !isValidUtf8) {
-    throw new Error(`The file ${path} must contain at most 64 KiB of UTF-8 text, without a NUL character`)
-  }
+  const invalidFile = `The file ${path} must contain at most 64 KiB of UTF-8 text, without a NUL character`
+  if (data.length > secretBytesMax || data.includes(0)) throw new Error(invalidFile)
 
-  return text.replace(/\r?\n$/, '')
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(data).replace(/\r?\n$/, '')
+  } catch {
+    throw new Error(invalidFile)
+  }
 }
 
 /**

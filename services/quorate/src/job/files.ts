@@ -235,5 +235,5 @@ function isReadByCron(file: string): boolean {
 
 async function readText(file: string, io: Io): Promise<string> {
   const data = await readFileOrInput(file, io)
-  return decodeText(data, describeFile(file), 'Convert it, for example with iconv')
+  return decodeText(data, describeFile(file))
 }

@@ -1,13 +1,17 @@
 // The options that tell `quorate kv import` how to reach an etcd cluster, and what to copy from it.
 
-import { readFileSync } from 'node:fs'
 import {
   type AnyCommand,
   InvalidArgumentError,
   Option,
   UsageError,
 } from '@quorate/server/internal/command-line'
-import { rejectExposedSecret } from '@quorate/server/internal/command-line/nodes'
+import {
+  readBytesArgument,
+  readFileArgument,
+  rejectExposedSecret,
+} from '@quorate/server/internal/command-line/nodes'
+import { decodeText } from '../text.ts'
 
 export interface EtcdOptions {
   readonly url: string
@@ -98,16 +102,10 @@ function checkNoEtcdOptions(command: AnyCommand): void {
 
 /** Reads a password file, without its final newline. */
 function readPassword(path: string | undefined): string {
-  const content = readOptionalFile(path) ?? ''
-  return content.replace(/\r?\n$/, '')
+  if (path === undefined) return ''
+  return decodeText(readBytesArgument(path), path).replace(/\r?\n$/, '')
 }
 
 function readOptionalFile(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined
-
-  try {
-    return readFileSync(path, 'utf8')
-  } catch (error) {
-    throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
-  }
+  return path === undefined ? undefined : readFileArgument(path)
 }

@@ -1,10 +1,10 @@
 // Parses the files that `quorate kv export` writes, which have one JSON object per line and key.
 
-import { isUtf8 } from 'node:buffer'
 import type { KeyContent } from '@quorate/client'
 import { CliError } from '@quorate/server/internal/command-line'
 import { keyContent } from '@quorate/store/internal'
 import { exitCodes } from '../errors.ts'
+import { decodeText } from '../text.ts'
 
 /**
  * Parses and validates a whole file, so that an invalid line is found before anything is imported.
@@ -14,13 +14,10 @@ import { exitCodes } from '../errors.ts'
  */
 export function parseExportFile(data: Uint8Array, source: string): KeyContent[] {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
-  if (!isUtf8(bytes)) {
-    throw new CliError(exitCodes.failure, `${source} must be UTF-8, as "quorate kv export" writes it`)
-  }
 
   const entries: KeyContent[] = []
   let lineNumber = 0
-  for (const line of decodeLines(bytes)) {
+  for (const line of decodeLines(bytes, source)) {
     lineNumber += 1
     if (line.trim() !== '') entries.push(parseLine(line, `${source}, line ${lineNumber}`))
   }
@@ -30,13 +27,13 @@ export function parseExportFile(data: Uint8Array, source: string): KeyContent[] 
 }
 
 /** Decodes one line at a time, because the whole file may exceed the maximum length of a string. */
-function* decodeLines(bytes: Buffer): Generator<string> {
+function* decodeLines(bytes: Buffer, source: string): Generator<string> {
   let start = 0
 
   while (start < bytes.length) {
     const newline = bytes.indexOf('\n', start)
     const end = newline === -1 ? bytes.length : newline + 1
-    yield bytes.toString('utf8', start, end)
+    yield decodeText(bytes.subarray(start, end), source)
     start = end
   }
 }

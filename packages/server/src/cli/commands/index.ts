@@ -40,6 +40,7 @@ export { execute } from '../host/execute.ts'
 export { readIfExists, replaceFile } from '../host/files.ts'
 export { isExposed, listSecretFiles } from '../host/secrets.ts'
 export { listServices } from '../host/services.ts'
+export { readEnvironmentFile } from '../host/settings.ts'
 export {
   attachHint,
   findServiceProblem,
