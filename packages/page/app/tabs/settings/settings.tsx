@@ -2,16 +2,17 @@
 // settings of whichever node the page talks to.
 
 import type { Setting } from '@quorate/client'
+import { findUnitOfName } from '@quorate/client/internal'
 import { describeSource } from '@quorate/client/internal/shared'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { nodes, now } from '../../group/group.ts'
+import { nodes, notice, now } from '../../group/group.ts'
 import { useCommand, useLastData, useQuery } from '../../group/hooks.ts'
 import type { Call } from '../../group/requests.ts'
 import { linkTo, navigate, route } from '../../shared/address.ts'
 import { Dialog, EditorForm, ErrorMessage, RoleButton, SearchField } from '../../shared/components.tsx'
 import { useDraft, useRetainedState } from '../../shared/drafts.tsx'
-import { formatBytes, formatDuration, formatNumber, secondMs } from '../../shared/format.ts'
+import { formatDuration } from '../../shared/format.ts'
 import { RelativeTime } from '../../shared/times.tsx'
 
 /** The settings are polled, because no stream reports their changes. */
@@ -30,19 +31,26 @@ export function Settings(): JSX.Element {
   const [editedSetting, setEditedSetting] = useState<Setting | null>(null)
   const [editCount, setEditCount] = useState(0)
 
-  // A link to a single setting is turned into a search for its name.
-  const linkedName = route.value[1]
+  const refreshKey = `${nodes.url.value} ${editCount} ${Math.floor(now.value / pollIntervalMs)}`
+  const { data, error } = useLastData(useQuery(({ admin }) => admin.query.settings, {}, refreshKey))
+
+  // A link to a single setting is turned into a search for its name. The link of a draft also has the scope,
+  // and reopens the editor.
+  const [, linkedName, linkedScope] = route.value
+  const hasData = data !== undefined
 
   useEffect(() => {
-    if (linkedName === undefined) return
+    if (linkedName === undefined || !hasData) return
 
     setSearch(linkedName)
     setIsChangedOnly(false)
     navigate('#/settings', { replace: true })
-  }, [linkedName])
+    if (linkedScope === undefined) return
 
-  const refreshKey = `${nodes.url.value} ${editCount} ${Math.floor(now.value / pollIntervalMs)}`
-  const { data, error } = useLastData(useQuery(({ admin }) => admin.query.settings, {}, refreshKey))
+    const setting = data.find(({ name, node }) => name === linkedName && `${node ?? 'group'}` === linkedScope)
+    setEditedSetting(setting ?? null)
+    if (setting === undefined) notice.value = `Choose node ${linkedScope} at the top to continue this edit.`
+  }, [linkedName, linkedScope, hasData])
 
   const matchesFilter = (setting: Setting): boolean => {
     if (isChangedOnly && !isChanged(setting)) return false
@@ -160,14 +168,29 @@ function Source({ setting }: { readonly setting: Setting }): JSX.Element {
 /** A pattern stands for a family of settings. The user adds one by supplying a suffix in place of the `*`. */
 const isPattern = ({ name }: Setting): boolean => name.endsWith('.*')
 
-/** Formats a value in the unit that the setting's name implies. */
+/** Formats a value exactly, in the unit that the setting's name implies, and in a form that the nodes accept. */
 function formatValue({ name }: Setting, value: Setting['value']): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   if (typeof value !== 'number') return value ?? '–'
+  if (!Number.isSafeInteger(value) || value <= 0) return `${value}`
 
-  if (/Ms(Max|Min)?$/.test(name)) return value < secondMs ? `${value} ms` : formatDuration(value)
-  if (/(\bb|B)ytes/.test(name)) return formatBytes(value)
-  return Number.isInteger(value) ? formatNumber(value) : `${value}`
+  const unit = findUnitOfName(name.slice(name.lastIndexOf('.') + 1))
+  if (unit === 'ms') return formatDuration(value)
+  return unit === 'bytes' ? formatExactSize(value) : `${value}`
+}
+
+const bytesByUnit = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 }
+
+function formatExactSize(bytes: number): string {
+  for (const [unit, unitBytes] of Object.entries(bytesByUnit)) {
+    if (bytes % unitBytes === 0) return `${bytes / unitBytes} ${unit}`
+  }
+  return bytes === 1 ? '1 B' : `${bytes} bytes`
+}
+
+/** The text with which the editor starts. */
+function formatInitialValue(setting: Setting): string {
+  return typeof setting.value === 'number' ? formatValue(setting, setting.value) : `${setting.value ?? ''}`
 }
 
 function describeDraft({ name, node }: Setting): string {
@@ -182,7 +205,7 @@ function describeSaved(name: string, saved: Setting): string {
 function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): void }): JSX.Element {
   const address = linkTo('settings', setting.name, setting.node ?? 'group')
   const draft = useDraft<{ suffix: string; value: string }>(address, describeDraft(setting))
-  const { suffix = '', value = `${setting.value ?? ''}` } = draft.edits
+  const { suffix = '', value = formatInitialValue(setting) } = draft.edits
   const { run, error, isRunning } = useCommand()
 
   // A node setting must be sent to its own node, even if the page fails over while the dialog is open.
@@ -221,7 +244,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         )}
         <ValueInput setting={setting} value={value} onInput={(typed) => draft.edit({ value: typed })} />
         <p class="hint">
-          {setting.default !== null && `Default: ${setting.default}. `}
+          {setting.default !== null && `Default: ${formatValue(setting, setting.default)}. `}
           {describeScope(setting)} Key in Corosync: <code>{setting.key}</code>
         </p>
         {setting.source === 'file' && (
@@ -270,7 +293,6 @@ function ValueInput({ setting, value, onInput }: ValueInputProps): JSX.Element {
       ) : (
         <input
           id="setting-value"
-          inputMode={setting.type === 'string' ? 'text' : 'decimal'}
           value={value}
           onInput={({ currentTarget }) => onInput(currentTarget.value)}
         />
