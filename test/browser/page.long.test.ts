@@ -98,8 +98,10 @@ test('the history shows who changed a key, and each change can be reverted', asy
   // The editor would save the base64 of these bytes as text.
   await page.getByText('The value is not text').waitFor()
   is(await page.getByRole('button', { name: 'Save' }).count(), 0)
-  // Reverting the key's creation deletes it, and reverting that deletion brings it back.
-  is(await revert(2, 4), null)
+
+  // Reverting a deletion brings the key back.
+  await context.group.node(1).app.inject({ method: 'DELETE', url: '/keys/reverted' })
+  await changes.nth(3).waitFor()
   equal(await revert(0, 5), bytes)
 })
 

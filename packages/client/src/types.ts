@@ -1161,6 +1161,8 @@ export interface LogRecord {
   readonly kind: 'command' | 'timer' | 'effect' | 'membership' | 'upgrade'
   /** Node at which the command was submitted; `null` for records of other kinds. */
   readonly node: number | null
+  /** Identity on whose behalf the command was submitted, if any. */
+  readonly caller?: string | undefined
   /** Part of the machine; `null` if the record concerns all of it. */
   readonly service: string | null
   readonly name: string

@@ -1,6 +1,7 @@
 // The history of one part of the replicated state, as far back as the log reaches.
 
 import type { LogRecord, StateChange } from '@quorate/client'
+import { findAuthor, untag } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { explainDenial } from '../group/group.ts'
 import { useQuery } from '../group/hooks.ts'
@@ -8,7 +9,6 @@ import { linkTo } from './address.ts'
 import { ErrorMessage } from './components.tsx'
 import { Diff } from './diff.tsx'
 import { formatNumber } from './format.ts'
-import { untag } from './plain-values.ts'
 import { RelativeTime } from './times.tsx'
 
 const changesMax = 20
@@ -77,14 +77,10 @@ function ChangeTitle({ change: { index, timeMs, records }, path }: ChangeTitlePr
   )
 }
 
-/**
- * Returns who submitted a command, such as ` by ann at node 1`. Services store the client's name as `by` in
- * the command's input.
- */
+/** Returns who submitted a command, such as ` by ann at node 1`. */
 function describeAuthor(record: LogRecord | undefined): string {
   if (record?.node == null) return ''
 
-  const { by } = (record.input ?? {}) as { readonly by?: unknown }
-  const isNamed = typeof by === 'string' && by !== 'anybody'
-  return isNamed ? ` by ${by} at node ${record.node}` : ` by node ${record.node}`
+  const author = findAuthor(record)
+  return author === null ? ` at node ${record.node}` : ` by ${author} at node ${record.node}`
 }

@@ -1,6 +1,7 @@
 // Lists the changes to a key, newest first, and lets the user restore the value from before any of them.
 
 import type { KeyRevision } from '@quorate/client'
+import { formatHex } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { useCommand, useLoader } from '../../group/hooks.ts'
@@ -9,9 +10,11 @@ import { Diff } from '../../shared/diff.tsx'
 import { formatBytes } from '../../shared/format.ts'
 import { readPages } from '../../shared/paged-rows.tsx'
 import { RelativeTime } from '../../shared/times.tsx'
-import { formatHex, isBinary, toBytes } from './binary.ts'
+import { isBinary, toBytes } from './binary.ts'
 
 type Content = Pick<KeyRevision, 'value' | 'encoding'>
+
+type StoredContent = Content & { readonly value: string }
 
 /** The content of a key that does not exist. */
 const absent: Content = { value: null }
@@ -24,7 +27,7 @@ interface KeyHistoryProps {
   /** The history is fetched again whenever this value changes. */
   readonly refreshKey: string
 
-  onReverted(): void
+  onReverted?(): void
 }
 
 export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): JSX.Element {
@@ -39,19 +42,16 @@ export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): J
 
   const changes = data.items
 
-  const restore = async ({ value, encoding }: Content): Promise<void> => {
+  const restore = async ({ value, encoding }: StoredContent): Promise<void> => {
     // The condition makes the write fail if the key has changed since the history was loaded.
     const [latest] = changes as readonly [KeyRevision]
     const target = { key: name, condition: latest.value === null ? 'absent' : latest.revision } as const
     await run(
-      ({ store }) =>
-        value === null
-          ? store.submit.delete(target)
-          : store.submit.put({ ...target, value, encoding, keepLease: true }),
+      ({ store }) => store.submit.put({ ...target, value, encoding, keepLease: true }),
       `Reverted ${name}.`,
     )
 
-    onReverted()
+    onReverted?.()
   }
 
   return (
@@ -91,7 +91,7 @@ interface ChangeItemProps {
 
   readonly current: Content | undefined
   readonly isBusy: boolean
-  onRestore(content: Content): void
+  onRestore(content: StoredContent): void
 }
 
 function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemProps): JSX.Element {
@@ -102,7 +102,7 @@ function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemPr
       <p>
         Revision {change.revision}: <strong>{describeChange(change)}</strong>
         {change.by !== null && ` by ${change.by}`}{' '}
-        {before !== undefined && !isAlreadyCurrent && (
+        {isStored(before) && !isAlreadyCurrent && (
           <TwoClickButton
             action="Revert"
             subject={`to the state before revision ${change.revision}`}
@@ -121,6 +121,11 @@ function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemPr
       )}
     </li>
   )
+}
+
+/** Only a value can be restored. Going back to before a key's creation would delete it, which is what Delete does. */
+function isStored(content: Content | undefined): content is StoredContent {
+  return typeof content?.value === 'string'
 }
 
 function describeChange({ value, created, by }: KeyRevision): string {

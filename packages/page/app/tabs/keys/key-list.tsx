@@ -1,17 +1,24 @@
 // The tree of keys. The page loads only the open folders, so the size of the store does not matter.
 
 import type { ServiceError } from '@quorate/client'
+import { formatHex } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { allowedPrefixes, isRestricted } from '../../group/group.ts'
-import { completedCommands, useLastData, useLoader, usePollRefreshKey } from '../../group/hooks.ts'
+import {
+  completedCommands,
+  leaseRefreshKey,
+  useLastData,
+  useLoader,
+  usePollRefreshKey,
+} from '../../group/hooks.ts'
 import { linkToSubject, navigate, route, subject } from '../../shared/address.ts'
 import { EmptyState, ErrorMessage, RoleButton, SearchField } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatNumber } from '../../shared/format.ts'
 import { readPages } from '../../shared/paged-rows.tsx'
 import { Rows, type RowsProps } from '../../shared/rows.tsx'
-import { formatHex, isBinary, toBytes } from './binary.ts'
+import { isBinary, toBytes } from './binary.ts'
 import { type Folders, type KeyRow, listParentFolders, listRows, rootFolder } from './key-tree.ts'
 
 const pageSize = 500
@@ -46,9 +53,9 @@ export function useKeyTree(): KeyTree {
   const visibleFolders = [rootFolder, ...[...openFolders].filter(isExpanded)]
 
   // The tree is polled, because a watch would send every change in the store along with its value. A search
-  // reads all names, so it is only repeated after the user's own commands.
+  // reads all names, so it is repeated less often.
   const pollKey = usePollRefreshKey()
-  const refreshKey = search === '' ? pollKey : completedCommands.value
+  const refreshKey = search === '' ? pollKey : completedCommands.value + leaseRefreshKey.value
   const response = useLoader([search, visibleFolders, [...limits]], refreshKey, (_, signal) =>
     loadFolders(visibleFolders, search, limits, signal),
   )

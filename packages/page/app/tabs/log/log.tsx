@@ -4,6 +4,7 @@
 // and the details pane refer to a whole entry.
 
 import type { LogRecord } from '@quorate/client'
+import { formatEntryDetails, storePart, toReadable } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { explainDenial, status } from '../../group/group.ts'
@@ -12,9 +13,7 @@ import { linkTo, navigate, route } from '../../shared/address.ts'
 import { EmptyState, ErrorMessage, SearchField, SplitView } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatClock, formatExactTime, formatFull, formatNumber } from '../../shared/format.ts'
-import { untag } from '../../shared/plain-values.ts'
 import { Rows } from '../../shared/rows.tsx'
-import { formatEntryDetails } from './entry-line.ts'
 import { StateAt } from './state-tree.tsx'
 import { type LogFilter, useRecords } from './use-records.ts'
 
@@ -47,6 +46,12 @@ function RecordList(): JSX.Element {
         setIsPaused={setIsPaused}
       />
       <ErrorMessage error={error} />
+      {filter.text !== '' && services.includes(storePart) && (
+        <p class="hint">
+          Expiries and deletions by prefix do not name their keys. For all changes of a key, see its history
+          in <a href="#/keys">Keys</a>.
+        </p>
+      )}
       {missed > 0 && (
         <p class="hint">
           The log grows faster than this page can show: {formatNumber(missed)} entries were left out.
@@ -208,9 +213,9 @@ function RecordDetails({ record }: { readonly record: LogRecord }): JSX.Element 
         {node !== null && `, submitted at node ${node}`}
       </p>
       <h4>Input</h4>
-      <pre>{formatFull(untag(input))}</pre>
+      <pre>{formatFull(toReadable(service, input))}</pre>
       <h4>{outcome === 'done' ? 'Result' : 'Reason'}</h4>
-      <pre>{formatFull(untag(detail))}</pre>
+      <pre>{formatFull(toReadable(service, detail))}</pre>
     </details>
   )
 }

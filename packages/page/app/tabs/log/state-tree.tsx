@@ -2,16 +2,17 @@
 // are loaded on demand, and selecting a part of it lists the entries that changed that part.
 
 import type { ServiceError, StatePart } from '@quorate/client'
+import { decodeStoreKey, storePart, toReadable } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { nodes, status } from '../../group/group.ts'
-import { useQuery } from '../../group/hooks.ts'
-import { linkTo, navigate } from '../../shared/address.ts'
+import { usePollRefreshKey, useQuery } from '../../group/hooks.ts'
+import { linkTo, linkToSubject, navigate } from '../../shared/address.ts'
 import { ErrorMessage } from '../../shared/components.tsx'
 import { formatBrief, formatFull, formatNumber } from '../../shared/format.ts'
-import { untag } from '../../shared/plain-values.ts'
 import { Rows } from '../../shared/rows.tsx'
 import { StateChanges } from '../../shared/state-changes.tsx'
+import { KeyHistory } from '../keys/key-history.tsx'
 
 /** A part of the state after a log entry. An empty path means the whole state. */
 interface StateLocation {
@@ -20,11 +21,14 @@ interface StateLocation {
 }
 
 export function StateAt({ index, path }: StateLocation): JSX.Element {
+  const storeKey = findStoreKey(path)
+
   return (
     <>
       <EntrySlider index={index} path={path} />
       <StateTree index={index} path={path} />
-      {path.length > 0 && <PartDetails key={toPathId(path)} index={index} path={path} />}
+      {storeKey !== null && <StoreKeyDetails key={storeKey} name={storeKey} />}
+      {storeKey === null && path.length > 0 && <PartDetails key={toPathId(path)} index={index} path={path} />}
     </>
   )
 }
@@ -250,7 +254,7 @@ function StateTree({ index, path }: StateLocation): JSX.Element {
         >
           {(row) => (
             <span class={tree.changed.has(toPathId(row.path)) ? 'state-row changed' : 'state-row'}>
-              <span class="name">{row.key}</span>
+              <span class="name">{findStoreKey(row.path) ?? row.key}</span>
               <span class="value">{describeRow(row)}</span>
             </span>
           )}
@@ -260,10 +264,39 @@ function StateTree({ index, path }: StateLocation): JSX.Element {
   )
 }
 
-function describeRow({ kind, size, preview, isOpen }: StateRow): string {
+/** Returns the key if `path` is a row in one of the store's tables of keys, and otherwise `null`. */
+function findStoreKey([part, table, key, ...rest]: readonly string[]): string | null {
+  const isKeyTable = part === storePart && (table === 'keys' || table === 'deleted')
+  return isKeyTable && key !== undefined && rest.length === 0 ? decodeStoreKey(key) : null
+}
+
+function describeRow({ kind, size, preview, isOpen, path }: StateRow): string {
   if (kind === 'table') return size === 1 ? '1 row' : `${formatNumber(size ?? 0)} rows`
   if (isOpen) return formatNumber(size ?? 0)
-  return kind === 'none' ? '' : formatBrief(untag(JSON.parse(preview)))
+
+  // The row of a key only points to its latest change.
+  if (kind === 'none' || findStoreKey(path) !== null) return ''
+  return formatBrief(toReadablePart(path, JSON.parse(preview)))
+}
+
+/** Keeps the part's name with it during the conversion, because the name tells whether it is a key or a value. */
+function toReadablePart(path: readonly string[], value: unknown): unknown {
+  const name = path.at(-1) === 'key' || path.at(-1) === 'value' ? 'value' : 'part'
+  return Reflect.get(toReadable(path[0] ?? null, { [name]: value }) as object, name)
+}
+
+function StoreKeyDetails({ name }: { readonly name: string }): JSX.Element {
+  const refreshKey = usePollRefreshKey()
+
+  return (
+    <section class="part">
+      <h3>
+        <a href={linkToSubject('keys', name)}>{name}</a>
+      </h3>
+      <h4>History until now</h4>
+      <KeyHistory name={name} refreshKey={`${refreshKey}`} />
+    </section>
+  )
 }
 
 /** One part of the state, and the entries that changed it. */
@@ -274,7 +307,7 @@ function PartDetails({ index, path }: StateLocation): JSX.Element {
     <section class="part">
       <h3>{path.at(-1)}</h3>
       <ErrorMessage error={error} />
-      {data?.kind === 'value' && <pre>{formatFull(untag(data.value))}</pre>}
+      {data?.kind === 'value' && <pre>{formatFull(toReadablePart(path, data.value))}</pre>}
       <h4>Changed by</h4>
       <StateChanges path={path} before={index + 1} refreshKey={index} />
     </section>

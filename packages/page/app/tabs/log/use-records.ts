@@ -5,7 +5,7 @@
 // the queries, whereas the stream is filtered here.
 
 import type { LogRecord, ServiceError } from '@quorate/client'
-import { isRenewal } from '@quorate/client/internal'
+import { isRenewal, matchesText } from '@quorate/client/internal'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { nodes } from '../../group/group.ts'
 import { useQuery, useWatch } from '../../group/hooks.ts'
@@ -113,6 +113,9 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
       // A stream only delivers records that are added after it opens, so a query has to fill the gap.
       if (batch.isFirst || batch.restarted) reload()
 
+      // Only the node can search the part of a record that it has omitted.
+      if (filter.text !== '' && batch.records.some(omitsItems)) setReloadCount((count) => count + 1)
+
       streamed.current = prependNewer(batch.records, streamed.current).slice(0, recordsMax)
       setMissed((count) => count + batch.missed)
       setRecords((previous) => {
@@ -134,11 +137,15 @@ function toInput({ text, service, renewals }: LogFilter) {
   } as const
 }
 
+function omitsItems({ input }: LogRecord): boolean {
+  return JSON.stringify(input).includes('"$more"')
+}
+
 function applyFilter({ text, service, renewals }: LogFilter, records: readonly LogRecord[]): LogRecord[] {
   return records.filter((record) => {
     if (!renewals && isRenewal(record)) return false
     if (service !== '' && record.service !== service) return false
-    return text === '' || JSON.stringify(record).includes(text)
+    return text === '' || matchesText(record, text)
   })
 }
 

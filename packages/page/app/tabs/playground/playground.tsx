@@ -2,7 +2,7 @@
 //
 // Unlike the other tabs, it talks to the playground's own server, so it works even while all nodes are down.
 
-import { formatBytes } from '@quorate/client/internal'
+import { formatBytes, formatEntryLine } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import type {
   PlaygroundEntry,
@@ -11,7 +11,6 @@ import type {
   PlaygroundState,
   PlaygroundStep,
 } from '../../../src/playground.ts'
-import { formatEntryLine } from '../log/entry-line.ts'
 import { CmapForm } from './cmap-form.tsx'
 import { describeGroup, describeNode } from './conditions.ts'
 import { Situation, summarizeSituation, usePlaygroundState, useRequest } from './requests.tsx'

@@ -1,6 +1,7 @@
 // The views of the State tab: the tables, plain values, timers and effects of a user-defined state machine.
 
 import type { EffectInfo, MachineField, MachineList, TableRow, TimerInfo } from '@quorate/client'
+import { untag } from '@quorate/client/internal'
 import type { ComponentChild, ComponentChildren, JSX } from 'preact'
 import { now } from '../../group/group.ts'
 import { useLastData, useQuery } from '../../group/hooks.ts'
@@ -9,7 +10,6 @@ import { linkTo, navigate, route } from '../../shared/address.ts'
 import { EmptyState, ErrorMessage, SearchField, SplitView } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatBrief, formatFull, formatNumber } from '../../shared/format.ts'
-import { untag } from '../../shared/plain-values.ts'
 import { Rows } from '../../shared/rows.tsx'
 import { StateChanges } from '../../shared/state-changes.tsx'
 import { AbsoluteTime, RelativeTime } from '../../shared/times.tsx'

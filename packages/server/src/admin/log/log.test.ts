@@ -116,6 +116,13 @@ test('records can be filtered by service and by text', async (context) => {
   equal(await findNames({ text: 'second b', service: 'totals' }), [])
 })
 
+test('a search finds text that the truncation of a record hides', async (context) => {
+  const { records } = await queryAdmin(context, 'log', { text: 'x'.repeat(5_000) })
+
+  is(records.length, 1)
+  ok(JSON.stringify(records).length < 3_000)
+})
+
 test('any past state can be read, part by part', async (context) => {
   const { first } = context
   const readState = (path: readonly string[], query = {}, index = first) =>

@@ -4,7 +4,7 @@
 // An entry is one position in the log. It contains a record for each thing that it did (see records.ts).
 
 import type { LogRecord, StateChange } from '@quorate/client'
-import { isRenewal } from '@quorate/client/internal'
+import { isRenewal, matchesText } from '@quorate/client/internal'
 import type { History, HistoryEntry } from '@quorate/core'
 import { asJson } from '@quorate/core/internal/tools'
 import { z } from 'zod'
@@ -17,7 +17,7 @@ import { define } from '../define.ts'
 import { findRunningReplica } from '../machine/operations.ts'
 import { describeOutage } from '../status/operator-messages.ts'
 import { LogFeed } from './log-feed.ts'
-import { containsString, toLogRecords } from './records.ts'
+import { containsString, toLogRecord, toLogRecords } from './records.ts'
 import { changePage, logPage, logUpdate, statePart } from './schemas.ts'
 import { describePart, findPart, missingPart, valueLengthMax } from './state-parts.ts'
 
@@ -40,7 +40,10 @@ const recordSearch = strict({
   before: beforeSchema,
   limit: z.int().min(1).max(200).default(100),
   service: z.string().optional().describe('Only records of this part of the machine'),
-  text: z.string().optional().describe('Only records whose JSON contains this text'),
+  text: z
+    .string()
+    .optional()
+    .describe('Only records that contain this text, in their JSON or as the web page shows them'),
   renewals: z.enum(['shown', 'hidden']).default('shown').describe('Records that only keep a lease alive'),
 })
 
@@ -164,10 +167,13 @@ async function findRecords(
   node: ServiceNode,
   { before, limit, service, text = '', renewals }: z.output<typeof recordSearch>,
 ): Promise<z.input<typeof logPage>> {
-  const isMatch = (record: LogRecord): boolean => {
-    if (renewals === 'hidden' && isRenewal(record)) return false
-    return text === '' || JSON.stringify(record).includes(text)
+  const isMatch = (entry: HistoryEntry, place: number): boolean => {
+    if (text === '') return true
+
+    // Search before the truncation, which would hide most keys of an import, for example.
+    return matchesText(toLogRecord(entry, place, Number.POSITIVE_INFINITY), text)
   }
+  const isShown = (record: LogRecord): boolean => renewals === 'shown' || !isRenewal(record)
 
   const { history } = node.replica
   const { first, last } = history
@@ -175,8 +181,11 @@ async function findRecords(
   const stopAtMs = performance.now() + searchMs
 
   for await (const entry of node.yielding(history.entries(before))) {
-    const candidates = toLogRecords(entry, ({ part }) => service === undefined || part === service)
-    records.push(...candidates.filter(isMatch).reverse())
+    const candidates = toLogRecords(
+      entry,
+      ({ part }, place) => (service === undefined || part === service) && isMatch(entry, place),
+    )
+    records.push(...candidates.filter(isShown).reverse())
 
     if (records.length >= limit || performance.now() > stopAtMs) {
       const hasOlderEntries = entry.index > first

@@ -15,42 +15,43 @@ const valueLengthMax = 2_000
  */
 export function toLogRecords(
   entry: HistoryEntry,
-  isIncluded: (record: HistoryRecord) => boolean = () => true,
+  isIncluded: (record: HistoryRecord, place: number) => boolean = () => true,
 ): LogRecord[] {
-  const logRecords: LogRecord[] = []
-
-  for (const [position, record] of entry.records.entries()) {
-    if (!isIncluded(record)) continue
-
-    const { kind, part, name, input, origin, outcome } = record
-    logRecords.push({
-      index: entry.index,
-      place: position,
-      timeMs: entry.timeOfDayMs,
-      kind,
-      node: origin?.nodeid ?? null,
-      service: part,
-      name,
-      input: toTruncatedJson(input),
-      outcome: outcome.status,
-      detail: describeOutcome(outcome),
-    })
-  }
-
-  return logRecords
+  return entry.records.flatMap((record, place) =>
+    isIncluded(record, place) ? toLogRecord(entry, place) : [],
+  )
 }
 
-function describeOutcome(outcome: HistoryRecord['outcome']): unknown {
-  if (outcome.status === 'done') return toTruncatedJson(outcome.result)
-  if (outcome.status === 'failed') return { message: toTruncatedJson(outcome.error) }
+/** Converts the record at `place`, and truncates its input and result to about `lengthMax` characters. */
+export function toLogRecord(entry: HistoryEntry, place: number, lengthMax = valueLengthMax): LogRecord {
+  const { kind, part, name, input, origin, caller, outcome } = entry.records[place] as HistoryRecord
+
+  return {
+    index: entry.index,
+    place,
+    timeMs: entry.timeOfDayMs,
+    kind,
+    node: origin?.nodeid ?? null,
+    ...(caller !== undefined && { caller }),
+    service: part,
+    name,
+    input: toJson(input, lengthMax),
+    outcome: outcome.status,
+    detail: describeOutcome(outcome, lengthMax),
+  }
+}
+
+function describeOutcome(outcome: HistoryRecord['outcome'], lengthMax: number): unknown {
+  if (outcome.status === 'done') return toJson(outcome.result, lengthMax)
+  if (outcome.status === 'failed') return { message: toJson(outcome.error, lengthMax) }
 
   const { code, message, data } = outcome
   if (data === undefined) return { code, message }
-  return { code, message, data: toTruncatedJson(data) }
+  return { code, message, data: toJson(data, lengthMax) }
 }
 
-function toTruncatedJson(value: unknown): unknown {
-  return value === undefined ? null : asJson(value, valueLengthMax)
+function toJson(value: unknown, lengthMax: number): unknown {
+  return value === undefined ? null : asJson(value, lengthMax)
 }
 
 /**

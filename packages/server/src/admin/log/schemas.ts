@@ -18,6 +18,7 @@ const logRecord = z
       .int()
       .nullable()
       .describe('Node at which the command was submitted; `null` for records of other kinds'),
+    caller: z.string().optional().describe('Identity on whose behalf the command was submitted, if any'),
     service: z.string().nullable().describe('Part of the machine; `null` if the record concerns all of it'),
     name: z.string(),
     input: z.unknown().describe('Long values are shortened'),

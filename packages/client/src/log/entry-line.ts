@@ -5,10 +5,10 @@
 // rejected input can be anything. The helpers therefore accept `unknown` and return an empty string for
 // missing parts.
 
-import type { LogRecord } from '@quorate/client'
-import { formatDuration } from '../../shared/format.ts'
-import { untag } from '../../shared/plain-values.ts'
-import { formatHex, isBinary } from '../keys/binary.ts'
+import { formatDuration } from '@quorate/util'
+import type { LogRecord } from '../types.ts'
+import { untag } from './plain-values.ts'
+import { decodeStoreValues, formatHex, hasControlCharacters, storePart } from './store-values.ts'
 
 type Fields = Readonly<Partial<Record<string, unknown>>>
 
@@ -18,8 +18,8 @@ type Formatter = (fields: Fields, input: unknown) => string
 const textLengthMax = 60
 const hexBytesMax = 8
 
-/** `TextDecoder` substitutes this character for invalid UTF-8. */
-const replacementCharacter = '\ufffd'
+/** The services that also name the caller in their inputs, which covers commands that a node submits itself. */
+const builtInServices: ReadonlySet<string | null> = new Set(['locks', storePart, 'jobs'])
 
 /** Formatters by `SERVICE NAME`, or by kind for membership changes and effects. */
 const formatters = new Map<string, Formatter>(
@@ -27,16 +27,15 @@ const formatters = new Map<string, Formatter>(
     membership: formatMembership,
     effect: formatEffect,
 
-    'store put': (input) => joinWords(formatPut(input), formatTtl(input), formatAuthor(input)),
-    'store delete': (input) => joinWords(formatKey(input['key']), formatAuthor(input)),
-    'store renew': (input) => joinWords(formatKey(input['key']), formatTtl(input), formatAuthor(input)),
-    'store transact': (input) => joinWords(formatTransaction(input), formatAuthor(input)),
-    'store deleteFirst': (input) => joinWords(formatRange(input['range']), formatAuthor(input)),
-    'store grant': (input) => joinWords('lease', input['id'], formatTtl(input), formatAuthor(input)),
-    'store keepAlive': (input) => joinWords('lease', input['id'], formatAuthor(input)),
-    'store revoke': (input) => joinWords('lease', input['id'], formatAuthor(input)),
-    'store import': (input) =>
-      joinWords(labelled('keys of revision', input['revision']), formatAuthor(input)),
+    'store put': (input) => joinWords(formatPut(input), formatTtl(input)),
+    'store delete': (input) => flatten(input['key']),
+    'store renew': (input) => joinWords(input['key'], formatTtl(input)),
+    'store transact': formatTransaction,
+    'store deleteFirst': (input) => formatRange(input['range']),
+    'store grant': (input) => joinWords('lease', input['id'], formatTtl(input)),
+    'store keepAlive': (input) => joinWords('lease', input['id']),
+    'store revoke': (input) => joinWords('lease', input['id']),
+    'store import': (input) => labelled('keys of revision', input['revision']),
 
     'locks openSession': (input) => joinWords(formatSession(input['id']), formatTtl(input)),
     'locks acquire': formatAcquire,
@@ -46,14 +45,14 @@ const formatters = new Map<string, Formatter>(
     'locks giveUp': formatRequest,
     'locks proclaim': (input) => joinWords(input['value'], 'for', formatRequest(input)),
     'locks setValue': ({ lock, name, value }) => joinWords(name, labelled('=', value), labelled('on', lock)),
-    'locks forceRelease': (input) => joinWords(input['lock'], formatAuthor(input)),
+    'locks forceRelease': ({ lock }) => flatten(lock),
+    'locks forceReleaseByToken': ({ lock, token }) => joinWords(lock, labelled('token', token)),
 
     'jobs put': formatJob,
     'jobs run': formatJob,
     'jobs remove': formatJob,
-    'jobs setPaused': (input) =>
-      joinWords(input['name'], input['isPaused'] ? 'paused' : 'resumed', formatAuthor(input)),
-    'jobs stopRun': (input) => joinWords(input['run'], formatAuthor(input)),
+    'jobs setPaused': (input) => joinWords(input['name'], input['isPaused'] ? 'paused' : 'resumed'),
+    'jobs stopRun': (input) => flatten(input['run']),
     'jobs report': formatJobReport,
   } satisfies Record<string, Formatter>),
 )
@@ -71,16 +70,28 @@ export function formatEntryLine(record: EntryRecord): string {
  */
 export function formatEntryDetails(record: EntryRecord): string {
   const { kind, service, name, outcome } = record
-  const input = untag(record.input)
+  const input = toReadable(service, record.input)
   const { code, message } = asFields(untag(record.detail))
 
   const formatterKey = kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`
   const summary = formatters.get(formatterKey)?.(asFields(input), input)
-  const description = summary || flatten(input)
+  const description = joinWords(summary || flatten(input), labelled('by', findAuthor(record)))
 
   let line = description === '' ? '' : ` ${description}`
   if (outcome !== 'done') line += ` (${outcome}: ${code ?? message})`
   return line.replace(/\s+/g, ' ')
+}
+
+/** Converts a tagged value of a service, such as an input or a part of its state, to plain JSON for display. */
+export function toReadable(service: string | null, value: unknown): unknown {
+  return untag(service === storePart ? decodeStoreValues(value) : value)
+}
+
+/** Returns the name of the identity that submitted a command, or `null` if it is unknown or anonymous. */
+export function findAuthor({ caller, service, input }: EntryRecord): string | null {
+  const fields = builtInServices.has(service) ? asFields(input) : {}
+  const name = caller ?? fields['by'] ?? asFields(fields['caller'])['name']
+  return typeof name === 'string' && name !== 'anybody' ? name : null
 }
 
 function asFields(value: unknown): Fields {
@@ -119,11 +130,6 @@ function labelled(label: string, value: unknown): string {
   return text === '' ? '' : `${label} ${text}`
 }
 
-function formatAuthor({ by, caller }: Fields): string {
-  const name = by ?? asFields(caller)['name']
-  return name === 'anybody' ? '' : labelled('by', name)
-}
-
 function formatTtl({ ttlMs }: Fields): string {
   return typeof ttlMs === 'number' ? `for ${formatDuration(ttlMs)}` : ''
 }
@@ -148,35 +154,23 @@ function formatEffect({ 0: input, 1: outcome }: Fields): string {
   return joinWords(subject, labelled('→', hasFailed ? 'failed' : status))
 }
 
-/** The store represents a key as a string with one character per byte. */
-function formatKey(key: unknown): string {
-  const bytes = Uint8Array.from(flatten(key), (character) => character.charCodeAt(0))
-  return new TextDecoder().decode(bytes)
-}
-
-/** Previews a stored value, whose bytes `untag` has turned into a string of the form `0x…`. */
+/** Previews a stored value. `toReadable` has turned it into text or, if it is binary, into `0x…`. */
 function formatValue(value: unknown): string {
-  const encoded = flatten(value)
-  if (!encoded.startsWith('0x')) return encoded
+  const text = flatten(value)
+  if (value === '') return '""'
+  if (hasControlCharacters(text)) return formatHex(new TextEncoder().encode(text), hexBytesMax)
 
-  const bytes = Uint8Array.from(encoded.match(/[\da-f]{2}/g) ?? [], (hex) => Number.parseInt(hex, 16))
-  const text = new TextDecoder().decode(bytes)
-  if (text === '') return '""'
-
-  const preview = text.slice(0, textLengthMax)
-  const isText = !preview.includes(replacementCharacter) && !isBinary({ value: preview })
-  if (!isText) return formatHex(bytes, hexBytesMax)
-  return preview === text ? text : `${preview}…`
+  return text.length > textLengthMax ? `${text.slice(0, textLengthMax)}…` : text
 }
 
 function formatPut({ key, value }: Fields): string {
-  return joinWords(formatKey(key), labelled('=', formatValue(value)))
+  return joinWords(key, labelled('=', formatValue(value)))
 }
 
 function formatRange(range: unknown): string {
   const { from, below } = asFields(range)
   const isSingleKey = below === `${flatten(from)}\0`
-  return isSingleKey ? formatKey(from) : `${formatKey(from)}…`
+  return isSingleKey ? flatten(from) : `${flatten(from)}…`
 }
 
 /** Formats the first branch that has any operations. */
@@ -207,7 +201,7 @@ function formatAcquire({ wants, session }: Fields): string {
     const modeSuffix = mode && mode !== 'exclusive' ? `(${flatten(mode)})` : ''
     return joinWords(lock, modeSuffix)
   })
-  return joinWords(locks, labelled('by', formatSession(session)))
+  return joinWords(locks, labelled('for', formatSession(session)))
 }
 
 function formatRequest({ id, session }: Fields): string {
@@ -215,7 +209,7 @@ function formatRequest({ id, session }: Fields): string {
 }
 
 function formatJob(input: Fields): string {
-  return joinWords(input['name'], formatAuthor(input))
+  return flatten(input['name'])
 }
 
 function formatJobReport({ begun, output }: Fields): string {

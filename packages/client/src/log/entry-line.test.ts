@@ -1,6 +1,6 @@
-import type { LogRecord } from '@quorate/client'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
+import type { LogRecord } from '../types.ts'
 import { formatEntryLine } from './entry-line.ts'
 
 const format = (
@@ -40,7 +40,7 @@ test('keys and values appear as text, and binary values in hex', () => {
   ]
   is(
     format('store', 'transact', { comparisons: [{}], success, caller }),
-    'transact put pod = 6b 38 73 00, delete old/… (conditional) by ann',
+    'transact put pod = 0x6b387300, delete old/… (conditional) by ann',
   )
 })
 
@@ -49,7 +49,7 @@ test('locks, runs and membership changes are named', () => {
     { lock: 'a', mode: 'exclusive' },
     { lock: 'b', mode: 'shared' },
   ]
-  is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) by ann:1')
+  is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) for ann:1')
   is(format('locks', 'keepAlive', [`ann:${'bc43'.repeat(8)}`, 'bob:1']), 'keepAlive ann:bc43…, bob:1')
   is(format('locks', 'closeSession', `ann:${'bc43'.repeat(8)}`), 'closeSession ann:bc43…')
 
@@ -69,6 +69,17 @@ test("a user's command shows its fields, and why it was rejected", () => {
     format(null, 'createPool', input, { outcome: 'rejected', detail: { code: 'exists' } }),
     'createPool name=lab range.first=0 range.tags=a, b (rejected: exists)',
   )
+})
+
+test('a truncated value appears as text, even if it ends within a character', () => {
+  const value = { $bytes: `${toBytes('thé é').$bytes.slice(0, -1)}…` }
+  is(format('store', 'put', { key: 'tea', value }), 'put tea = thé …')
+})
+
+test("the author is the entry's caller, and never an input of a user's service", () => {
+  is(format(null, 'vote', { by: 'mallory' }, { caller: 'user:eve' }), 'vote by=mallory by user:eve')
+  is(format(null, 'vote', { by: 'mallory' }), 'vote by=mallory')
+  is(format('locks', 'release', { id: '1' }, { caller: 'anybody' }), 'release request 1')
 })
 
 test('an input of any shape can be formatted', () => {
