@@ -126,19 +126,18 @@ interface ConfirmDialogProps {
   readonly children: ComponentChildren
 }
 
-/** Asks the user to confirm an action that cannot be undone. */
-export function ConfirmDialog({
-  title,
-  action,
-  command,
-  successNotice,
-  onClose,
-  children,
-}: ConfirmDialogProps): JSX.Element {
+/**
+ * Asks the user to confirm an action that cannot be undone. The dialog keeps the text and the command with which
+ * it opened, so make the command conditional on what the text describes, such as a revision.
+ */
+export function ConfirmDialog({ onClose, ...question }: ConfirmDialogProps): JSX.Element {
+  const [{ title, action, command, successNotice, children }] = useState(question)
   const { run, error, isRunning } = useCommand()
   const cancel = (): void => onClose('cancelled')
 
-  const submit = async (): Promise<void> => {
+  const submit = async (click: MouseEvent): Promise<void> => {
+    if (isRepeatedClick(click)) return
+
     const succeeded = await run(command, successNotice)
     if (succeeded) onClose('done')
   }
@@ -159,6 +158,11 @@ export function ConfirmDialog({
   )
 }
 
+/** The second half of a double click confirms nothing, because the user has not read the question yet. */
+function isRepeatedClick({ detail: clickCount }: MouseEvent): boolean {
+  return clickCount > 1
+}
+
 interface TwoClickButtonProps {
   /** The button's label, such as `Delete`. */
   readonly action: string
@@ -171,14 +175,18 @@ interface TwoClickButtonProps {
   onConfirm(): void
 }
 
-/** A button that is armed by the first click and acts on the second. Losing the focus disarms it. */
+/**
+ * A button that is armed by the first click and acts on the second. Losing the focus disarms it. It calls the
+ * `onConfirm` of the first click, so that it acts on what the user saw then.
+ */
 export function TwoClickButton({
   action,
   subject,
   onConfirm,
   ...buttonProps
 }: TwoClickButtonProps): JSX.Element {
-  const [isArmed, setIsArmed] = useState(false)
+  const [armed, setArmed] = useState<{ onConfirm(): void } | null>(null)
+  const isArmed = armed !== null
   const question = `Really ${action.toLowerCase()}`
 
   return (
@@ -186,10 +194,16 @@ export function TwoClickButton({
       needs="client"
       {...buttonProps}
       aria-label={`${isArmed ? question : action} ${subject}`}
-      onBlur={() => setIsArmed(false)}
-      onClick={() => {
-        if (isArmed) onConfirm()
-        setIsArmed(!isArmed)
+      onBlur={() => setArmed(null)}
+      onKeyDown={(event) => {
+        // Holding Enter down would click again and again.
+        if (event.repeat && event.key === 'Enter') event.preventDefault()
+      }}
+      onClick={(click) => {
+        if (isRepeatedClick(click)) return
+
+        armed?.onConfirm()
+        setArmed(isArmed ? null : { onConfirm })
       }}
     >
       {isArmed ? `${question}?` : action}
@@ -214,6 +228,7 @@ export function EditorForm({ kind = '', onSave, children }: EditorFormProps): JS
         event.preventDefault()
         onSave()
       }}
+      onInvalidCapture={revealInvalidField}
       onKeyDown={(event) => {
         if (!isSaveShortcut(event)) return
 
@@ -226,6 +241,12 @@ export function EditorForm({ kind = '', onSave, children }: EditorFormProps): JS
       {children}
     </form>
   )
+}
+
+/** The browser would not report an invalid field in a collapsed section, but would still refuse to submit. */
+function revealInvalidField({ target }: Event): void {
+  const section = (target as Element).closest('details')
+  if (section !== null) section.open = true
 }
 
 function isSaveShortcut({ ctrlKey, metaKey, key }: KeyboardEvent): boolean {

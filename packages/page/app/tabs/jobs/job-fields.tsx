@@ -76,7 +76,10 @@ function Field({
 
     const textProps = { id, value, onInput, ...attributes, placeholder: hint ?? '', spellcheck: false }
     if (rows !== undefined || value.includes('\n')) return <textarea {...textProps} rows={rows} />
-    return <input {...textProps} list={suggestionsId} autocomplete="off" />
+
+    // A time with seconds is invalid for the browser unless the step allows them.
+    const step = attributes.type === 'datetime-local' ? 1 : undefined
+    return <input {...textProps} step={step} list={suggestionsId} autocomplete="off" />
   }
 
   return (

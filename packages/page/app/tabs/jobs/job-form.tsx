@@ -50,6 +50,9 @@ interface Edits {
   readonly inputs: FieldValues
   readonly schedule: ScheduleKind
   readonly work: WorkKind
+
+  /** The spec of an existing job at the last edit, in case somebody deletes the job. */
+  readonly lastSpec: JobSpec
 }
 
 interface FormProps {
@@ -153,12 +156,50 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
   return (
     <Form
       base={spec}
-      form={form}
+      form={{ ...form, edit: (changes) => form.edit({ ...changes, lastSpec: spec }) }}
       action="Save"
       isSending={isRunning}
       saveError={<ErrorMessage error={error} />}
       onSave={save}
     />
+  )
+}
+
+/** Stands in for a job that does not exist. If it was deleted during an edit, the user can recreate it. */
+export function MissingJob({ name }: { readonly name: string }): JSX.Element {
+  const { run, error, isRunning } = useCommand()
+  const form = useDraft<Edits>(linkTo('jobs', name, 'edit'), `job ${name}`)
+  const { lastSpec } = form.edits
+  if (lastSpec === undefined) return <p class="empty">There is no job “{name}”.</p>
+
+  const create = async (spec: JobSpec): Promise<void> => {
+    const input = { job: name, spec, condition: 'absent' } as const
+    const succeeded = await run(({ jobs }) => jobs.submit.put(input), `Created ${name}.`)
+    if (!succeeded) return
+
+    form.discard()
+    navigate(linkInTab(name), { replace: true })
+  }
+
+  return (
+    <Form
+      base={lastSpec}
+      form={{ ...form, hasConflict: false }}
+      action="Create"
+      isSending={isRunning}
+      saveError={<ErrorMessage error={error} />}
+      onSave={create}
+    >
+      <header>
+        <h2>{name}</h2>
+      </header>
+      <div class="conflict" role="alert">
+        <p>The job was deleted before you saved these edits.</p>
+        <button type="button" onClick={form.discard}>
+          Discard my edits
+        </button>
+      </div>
+    </Form>
   )
 }
 

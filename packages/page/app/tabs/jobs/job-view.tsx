@@ -9,7 +9,7 @@ import { linkInTab, linkTo, linkToSubject, navigate } from '../../shared/address
 import { ConfirmDialog, ErrorMessage, RoleButton } from '../../shared/components.tsx'
 import { formatDayAndTime, formatFull, formatRoughDuration } from '../../shared/format.ts'
 import { RelativeTime } from '../../shared/times.tsx'
-import { EditJob } from './job-form.tsx'
+import { EditJob, MissingJob } from './job-form.tsx'
 import { DueTimes } from './job-tools.tsx'
 import { describePlacement, describeRules, describeSchedule, statusLabels } from './job-words.ts'
 import { attemptDurationMs, RunRow, RunView, StartButton } from './runs.tsx'
@@ -25,11 +25,15 @@ interface JobViewProps {
 
 export function JobView({ name, run, refreshKey }: JobViewProps): JSX.Element {
   const { data: job, error } = useQuery(({ jobs }) => jobs.query.get, { job: name }, refreshKey)
-  if (error?.code === 'not-found') return <p class="empty">There is no job “{name}”.</p>
+  if (error?.code === 'not-found') return <MissingJob name={name} />
   if (job === undefined) return <ErrorMessage error={error} />
 
   const content =
-    run === '' ? <Facts job={job} /> : <RunView key={run} id={Number(run)} refreshKey={refreshKey} />
+    run === '' ? (
+      <Facts job={job} />
+    ) : (
+      <RunView key={run} job={job} id={Number(run)} refreshKey={refreshKey} />
+    )
 
   return (
     <>
@@ -88,7 +92,7 @@ function listStateTags(job: JobInfo): StateTag[] {
 }
 
 function Actions({ job }: { readonly job: JobDetails }): JSX.Element {
-  const { name, spec, isPaused, runs, running } = job
+  const { name, spec, revision, isPaused, runs, running } = job
   const command = useCommand()
   const [isDeleting, setIsDeleting] = useState(false)
 
@@ -103,7 +107,7 @@ function Actions({ job }: { readonly job: JobDetails }): JSX.Element {
   return (
     <>
       <div class="actions">
-        <StartButton job={name} class="primary">
+        <StartButton job={job} class="primary">
           Run now
         </StartButton>
         <RoleButton needs="operator" disabled={command.isRunning} onClick={togglePause}>
@@ -128,7 +132,7 @@ function Actions({ job }: { readonly job: JobDetails }): JSX.Element {
         <ConfirmDialog
           title={`Delete “${name}”?`}
           action="Delete the job"
-          command={({ jobs }) => jobs.submit.delete({ job: name })}
+          command={({ jobs }) => jobs.submit.delete({ job: name, condition: revision })}
           successNotice={`Deleted ${name}.`}
           onClose={(outcome) => {
             setIsDeleting(false)

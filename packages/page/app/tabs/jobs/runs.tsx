@@ -1,9 +1,10 @@
 // The run list and the details of one run. A run is one execution of a job, and may take several attempts.
 
-import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
+import type { JobInfo, RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import { now } from '../../group/group.ts'
-import { useCommand, useQuery } from '../../group/hooks.ts'
+import { leaseRefreshKey, useCommand, useQuery } from '../../group/hooks.ts'
 import { linkInTab, linkTo, navigate, route } from '../../shared/address.ts'
 import { EmptyState, ErrorMessage, RoleButton, TwoClickButton } from '../../shared/components.tsx'
 import { useRetainedState } from '../../shared/drafts.tsx'
@@ -58,6 +59,9 @@ export function RunList({ refreshKey }: { readonly refreshKey: number }): JSX.El
   const [text, setText] = useRetainedState('run search', '')
   const [status, setStatus] = useRetainedState<RunStatus | ''>('run status', '')
 
+  // Searching all output is too expensive for the node to repeat on every change.
+  const searchRefreshKey = useMemo(() => refreshKey, [leaseRefreshKey.value])
+
   return (
     <>
       <JobToolbar searchLabel="Runs whose output contains" text={text} onSearch={setText}>
@@ -73,8 +77,7 @@ export function RunList({ refreshKey }: { readonly refreshKey: number }): JSX.El
         list="runs"
         query={({ jobs }) => jobs.query.runs}
         input={{ text: text || undefined, status: status || undefined }}
-        // Searching all output is too expensive for the node to repeat on every change.
-        refreshKey={text === '' ? refreshKey : 0}
+        refreshKey={text === '' ? refreshKey : searchRefreshKey}
         columns={['', 'Job', 'Due', 'Took', 'Node', '']}
         empty={
           text === '' && status === '' ? (
@@ -96,40 +99,57 @@ export function RunList({ refreshKey }: { readonly refreshKey: number }): JSX.El
 }
 
 interface StartButtonProps {
-  readonly job: string
+  readonly job: JobInfo
   readonly class?: string
   readonly children: string
 }
 
 /** Starts a job manually, and then opens its new run. */
-export function StartButton({ job, ...buttonProps }: StartButtonProps): JSX.Element {
+export function StartButton({ job: { name, running }, ...buttonProps }: StartButtonProps): JSX.Element {
   const command = useCommand()
 
+  // A start usually fails because of a run in progress, so its error is outdated when the last run has finished.
+  const [isErrorOutdated, setIsErrorOutdated] = useState(false)
+  useEffect(() => {
+    if (running === 0) setIsErrorOutdated(true)
+  }, [running])
+
   const onStarted = ({ runs: [id] }: { readonly runs: readonly number[] }): string => {
-    if (id !== undefined) navigate(linkInTab(job, id))
-    return `Started ${job}.`
+    if (id !== undefined) navigate(linkInTab(name, id))
+    return `Started ${name}.`
   }
 
-  const start = (): unknown => command.run(({ jobs }) => jobs.submit.run({ job }), onStarted)
+  const start = (): void => {
+    setIsErrorOutdated(false)
+    void command.run(({ jobs }) => jobs.submit.run({ job: name }), onStarted)
+  }
 
   return (
     <>
       <RoleButton needs="client" {...buttonProps} disabled={command.isRunning} onClick={start} />
-      <ErrorMessage error={command.error} />
+      {!isErrorOutdated && <ErrorMessage error={command.error} />}
     </>
   )
 }
 
 interface RunViewProps {
+  readonly job: JobInfo
   readonly id: number
   readonly refreshKey: number
 }
 
-export function RunView({ id, refreshKey }: RunViewProps): JSX.Element {
+export function RunView({ job, id, refreshKey }: RunViewProps): JSX.Element {
   const { data: run, error } = useQuery(({ jobs }) => jobs.query.getRun, { run: id }, refreshKey)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <ErrorMessage error={error} />
+  if (run.job !== job.name) {
+    return (
+      <p class="empty">
+        Run {formatNumber(id)} belongs to the job <a href={linkInTab(run.job, id)}>{run.job}</a>.
+      </p>
+    )
+  }
 
   const stop = (): unknown => command.run(({ jobs }) => jobs.submit.stop({ run: id }), `Stopped run ${id}.`)
 
@@ -143,7 +163,7 @@ export function RunView({ id, refreshKey }: RunViewProps): JSX.Element {
           <StatusMark status={run.status} /> Run {formatNumber(id)} {statusLabels[run.status]}
         </h3>
         {run.endedMs !== null ? (
-          <StartButton job={run.job}>Run again</StartButton>
+          <StartButton job={job}>Run again</StartButton>
         ) : (
           <TwoClickButton
             action="Stop"

@@ -27,18 +27,28 @@ interface EntryProps {
   onSaved(): void
 }
 
+interface KeyEdits {
+  readonly text: string
+
+  /** The TTL that the user typed. */
+  readonly seconds: string
+
+  /** The key's remaining TTL when the user started to edit its text, in case the key disappears meanwhile. */
+  readonly secondsAtEdit: string
+}
+
 /**
- * Stands in for a key that does not exist. If it was deleted during an edit, the user can recreate it with
- * the edited value.
+ * Stands in for a key that does not exist. If it expired or was deleted during an edit, the user can recreate it
+ * with the edited value and its TTL.
  */
 export function MissingKey({ name, onSaved }: { readonly name: string; onSaved(): void }): JSX.Element {
-  const draft = useDraft<{ text: string }>(linkToSubject('keys', name), `key ${name}`)
+  const draft = useDraft<KeyEdits>(linkToSubject('keys', name), `key ${name}`)
   const { run, error, isRunning } = useCommand()
-  const { text } = draft.edits
+  const { text, secondsAtEdit = '', seconds = secondsAtEdit } = draft.edits
   if (text === undefined) return <p>There is no such key at present.</p>
 
   const create = async (): Promise<void> => {
-    const input = { key: name, value: text, condition: 'absent' } as const
+    const input = { key: name, value: text, condition: 'absent', ...toTtlOption(seconds) } as const
     const succeeded = await run(({ store }) => store.submit.put(input), `Created ${name}.`)
     if (succeeded) draft.discard()
     onSaved()
@@ -46,7 +56,7 @@ export function MissingKey({ name, onSaved }: { readonly name: string; onSaved()
 
   return (
     <EditorForm onSave={create}>
-      <p>The key was deleted before you saved this value.</p>
+      <p>The key expired or was deleted before you saved this value.</p>
       <ValueField
         label="Value"
         isJson={looksLikeJson(name, text)}
@@ -61,6 +71,7 @@ export function MissingKey({ name, onSaved }: { readonly name: string; onSaved()
         <button type="button" onClick={draft.discard}>
           Discard
         </button>
+        <TtlField seconds={seconds} onInput={(typed) => draft.edit({ seconds: typed })} />
       </footer>
     </EditorForm>
   )
@@ -116,12 +127,9 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
   const entry = saved.replaces === fetched ? saved.entry : fetched
   const { key } = entry
 
-  const draft = useDraft<{ text: string; seconds: string }>(
-    linkToSubject('keys', key),
-    `key ${key}`,
-    entry.revision,
-  )
-  const { text = entry.value, seconds } = draft.edits
+  const draft = useDraft<KeyEdits>(linkToSubject('keys', key), `key ${key}`, entry.revision)
+  const expiresMs = entry.expiresAtMs && toWallClock(entry.expiresAtMs)
+  const { text = entry.value, seconds, secondsAtEdit = formatSecondsLeft(expiresMs) } = draft.edits
   const { run, error, isRunning } = useCommand()
 
   const isEdited = text !== entry.value
@@ -130,7 +138,7 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
   const editText = (typed: string): void => {
     // While a command is in flight, `entry.value` may be about to change, so even the same text is an edit.
     const isUnchanged = typed === entry.value && !isRunning
-    draft.edit({ text: isUnchanged ? undefined : typed })
+    draft.edit(isUnchanged ? { text: undefined, secondsAtEdit: undefined } : { text: typed, secondsAtEdit })
   }
 
   const save = async (): Promise<void> => {
@@ -162,7 +170,8 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
     onSaved()
   }
 
-  return { entry, draft, text, isEdited, error, isRunning, actions: { editText, save, renew, remove } }
+  const actions = { editText, save, renew, remove }
+  return { entry, draft, text, isEdited, expiresMs, error, isRunning, actions }
 }
 
 /**
@@ -170,12 +179,10 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
  * keep.
  */
 export function ValueEditor(props: EntryProps): JSX.Element {
-  const { entry, draft, text, isEdited, error, isRunning, actions } = useValueEditor(props)
+  const { entry, draft, text, isEdited, expiresMs, error, isRunning, actions } = useValueEditor(props)
   const { key } = entry
   const { seconds } = draft.edits
 
-  const expiresMs = entry.expiresAtMs && toWallClock(entry.expiresAtMs)
-  const secondsLeft = formatSecondsLeft(expiresMs)
   const hasConflict = isEdited && draft.hasConflict
   const canSave = !isRunning && !hasConflict && (isEdited || seconds !== undefined)
 
@@ -217,7 +224,10 @@ export function ValueEditor(props: EntryProps): JSX.Element {
           </button>
         )}
         {entry.lease === undefined && (
-          <TtlField seconds={seconds ?? secondsLeft} onInput={(typed) => draft.edit({ seconds: typed })} />
+          <TtlField
+            seconds={seconds ?? formatSecondsLeft(expiresMs)}
+            onInput={(typed) => draft.edit({ seconds: typed })}
+          />
         )}
         {entry.lease === undefined && expiresMs !== null && (
           <RoleButton needs="client" disabled={isRunning || !seconds} onClick={actions.renew}>

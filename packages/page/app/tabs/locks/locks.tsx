@@ -245,13 +245,14 @@ function ReleaseDialog({ lock, onClose }: { readonly lock: LockInfo; onClose(): 
   const { lock: name, holders, waiters } = lock
   const soleHolder = holders.length === 1 ? holders[0] : undefined
   const whoLoses = soleHolder ? `${describeRequester(soleHolder)} loses` : 'All holders lose'
+  const token = Math.max(...holders.map((holder) => holder.token ?? 0))
   const nextHolder = waiters[0] && describeRequester(waiters[0])
 
   return (
     <ConfirmDialog
       title={`Release “${name}”?`}
       action="Release the lock"
-      command={({ locks }) => locks.submit.forceRelease({ lock: name })}
+      command={({ locks }) => locks.submit.forceRelease({ lock: name, token })}
       successNotice={`Released ${name}.`}
       onClose={onClose}
     >

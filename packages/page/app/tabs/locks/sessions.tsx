@@ -64,8 +64,11 @@ interface SessionViewProps {
 }
 
 export function SessionView({ name, refreshKey }: SessionViewProps): JSX.Element {
-  const { data: session, error } = useQuery(({ locks }) => locks.query.session, { session: name }, refreshKey)
+  const { data, error } = useQuery(({ locks }) => locks.query.session, { session: name }, refreshKey)
   const [isConfirming, setIsConfirming] = useState(false)
+
+  const hasEnded = error?.code === 'session-ended'
+  const session = hasEnded ? undefined : data
 
   return (
     <>
@@ -82,7 +85,7 @@ export function SessionView({ name, refreshKey }: SessionViewProps): JSX.Element
           </RoleButton>
         )}
       </header>
-      <ErrorMessage error={error} />
+      {hasEnded ? <p>This session has ended, and holds no locks.</p> : <ErrorMessage error={error} />}
       {session && <SessionFacts session={session} />}
       {isConfirming && session && (
         <ConfirmDialog
