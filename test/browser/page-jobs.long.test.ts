@@ -124,7 +124,10 @@ test('each attempt of a run shows its own outcome and coloured output', async (c
 
   equal(await page.locator('.attempt .coloured').allTextContents(), ['<b>try 2', '<b>try 1'])
   // The summary's cells run together: attempt, status, node, duration and exit code.
-  match((await page.locator('.attempt summary').last().textContent()) ?? '', /Attempt 1failednode \d.* s.*7/)
+  match(
+    (await page.locator('.attempt summary').last().textContent()) ?? '',
+    /Attempt 1failednode \d.*\dm?s.*7/,
+  )
 })
 
 test('the list shows the state of each job, and the totals filter it', async (context) => {
