@@ -321,4 +321,17 @@ test('an error in a listener affects neither other listeners nor later changes',
   assert.is(reported.length, 2)
 })
 
+test('a float of 0.1 is within a maximum of 0.1', async () => {
+  const map = new MemoryMap()
+  await map.set('service.ratio', 'float', 0.1)
+
+  const config = await liveConfig({
+    map,
+    prefix: 'service',
+    schema: z.object({ ratio: z.number().max(0.1) }),
+  })
+
+  assert.is(config.value.ratio, 0.1)
+})
+
 test.run()

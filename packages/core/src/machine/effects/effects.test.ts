@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import type { EntryBody } from '../../model/entry.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { StateOf } from '../define/machine.ts'
+import { listEffects } from '../history/pending-work.ts'
 import { process, tick, view } from '../machine.test-support.ts'
 import type { Applied } from '../state/replicated-state.ts'
 import { TestGroup } from '../test-group.test-support.ts'
@@ -555,6 +556,19 @@ test('leadership is an effect that never finishes, and moves to another worker w
   const [second] = group.replicated.effects.all() as [Effect]
   assert.is(second.worker, 2)
   assert.ok(second.token > first.token)
+})
+
+test('a lost attempt is shown with slow commits as a possible cause, but the state keeps its message', () => {
+  const group = new Group()
+  group.offer(1)
+  group.submit(1, 'run', 'a')
+
+  group.wait(leaseMs)
+
+  const [stored] = group.replicated.effects.values()
+  const [shown] = listEffects(group.replicated, '')
+  assert.is(stored?.lastError, 'Its node was lost or restarted')
+  assert.match(`${shown?.lastError}`, 'commits were too slow to renew its lease')
 })
 
 test.run()

@@ -161,4 +161,28 @@ test('the other nodes name a node with a slow disk, until it is fast again', asy
   await waitUntil(async () => (await writeAndFind()) === undefined)
 })
 
+test('a dead node does not count as resolved when the majority is lost, but when it returns', async ({
+  group,
+}) => {
+  const { timeline } = group.node(1)
+  const countEvents = (start: string): number =>
+    timeline.since(0).filter(({ message }) => message.startsWith(start)).length
+  await waitForValue(() => fetchStatus(group.node(1)), isHealthy)
+
+  await group.crash(2)
+  await waitUntil(() => countEvents('Node 2 has not reported') > 0)
+  await group.crash(3)
+  await waitForValue(() => fetchStatus(group.node(1)), hasProblem('no-quorum'))
+
+  // The node records its events when it takes a sample.
+  const countSamples = async (): Promise<number> =>
+    (await group.node(1).app.inject('/queries/admin/load')).json().result.length
+  const sampleCount = await countSamples()
+  await waitUntil(async () => (await countSamples()) > sampleCount)
+  is(countEvents('Resolved: Node 2'), 0)
+
+  await group.restart(2)
+  await waitUntil(() => countEvents('Resolved: Node 2') === 1)
+})
+
 test.run()

@@ -35,4 +35,8 @@ test('text after a closing quote belongs to the value, as it does for systemd', 
   })
 })
 
+test('a carriage return ends a line, as it does for systemd', () => {
+  equal(parseSettings('A=1\r# B=2\rC=3\r'), { A: '1', C: '3' })
+})
+
 test.run()

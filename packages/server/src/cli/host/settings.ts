@@ -7,7 +7,7 @@ const quotedPart = /(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*/gs
 
 /** Matches `NAME=VALUE`, where the value consists of any number of quoted parts and an unquoted rest. */
 const assignment = new RegExp(
-  String.raw`^[ \t]*(?<name>\w+)[ \t]*=[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<rest>(?:[^\n\\]|\\.)*)`,
+  String.raw`^[ \t]*(?<name>\w+)[ \t]*=[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<rest>(?:[^\r\n\\]|\\.)*)`,
   'gms',
 )
 
