@@ -30,8 +30,14 @@ export class NodeRunner {
     return this.#node.id
   }
 
-  start(): void {
-    if (this.#child !== null && isAlive(this.#child)) {
+  /** Starts the daemon if it has crashed, and then the command. */
+  async start(): Promise<void> {
+    if (!this.#node.daemon.running) {
+      await this.#node.daemon.start()
+      console.log(`Corosync runs on node ${this.nodeid} again`)
+    }
+
+    if (this.#isRunning) {
       console.log(`The command is already running on node ${this.nodeid}`)
       return
     }
@@ -43,13 +49,23 @@ export class NodeRunner {
 
   /** Kills the command's whole process group, because wrappers such as tsx and npx start further processes. */
   kill(): void {
-    if (this.#child === null || !isAlive(this.#child)) {
+    if (!this.#isRunning) {
       console.log(`The command is not running on node ${this.nodeid}`)
       return
     }
 
-    process.kill(-(this.#child.pid as number), 'SIGKILL')
+    process.kill(-(this.#child?.pid as number), 'SIGKILL')
     this.#child = null
+  }
+
+  /** Kills the daemon first, because it would otherwise tell the other nodes that the command has gone. */
+  async crash(): Promise<void> {
+    const { daemon } = this.#node
+    const daemonExited = daemon.running ? daemon.kill() : undefined
+    if (this.#isRunning) this.kill()
+
+    await daemonExited
+    console.log(`Node ${this.nodeid} has crashed`)
   }
 
   runShell(command: string): void {
@@ -60,6 +76,10 @@ export class NodeRunner {
   async finish(): Promise<boolean> {
     await Promise.all(this.#shellExits)
     return this.#succeeded
+  }
+
+  get #isRunning(): boolean {
+    return this.#child !== null && isAlive(this.#child)
   }
 
   #spawn([command = '', ...args]: readonly string[]): ChildProcess {

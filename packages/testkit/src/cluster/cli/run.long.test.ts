@@ -71,6 +71,33 @@ test('a node can be killed, restarted and inspected, and Ctrl-C leaves nothing r
   is(existsSync(join(folder, 'node1/starts')), true)
 })
 
+test('hosts can be crashed, restarted, isolated and reconnected', async () => {
+  // Each node prints the number of nodes in its ring whenever that changes.
+  const script = `while sleep 0.2; do
+    now=$(corosync-cmapctl runtime.members | grep -c joined); [ "$now" = "$last" ] || echo "ring of $now"; last=$now
+  done`
+  await using terminal = start('sh', '-c', script).terminal
+
+  /** Types a line, and waits until each of these nodes reports a ring of the given size. */
+  async function expectRings(line: string, sizes: Record<number, number>): Promise<void> {
+    const offset = terminal.output.length
+    terminal.child.stdin?.write(`${line}\n`)
+
+    const expected = Object.entries(sizes).map(([id, size]) => `${id}| ring of ${size}`)
+    await waitUntil(() => expected.every((text) => terminal.output.includes(text, offset)), line)
+  }
+
+  await expectRings('', { 1: 3, 2: 3, 3: 3 })
+  match(terminal.output, /Node 2 has the address \d+\.\d+\.\d+\.\d+/)
+
+  await expectRings('crash 2', { 1: 2, 3: 2 })
+  match(terminal.output, 'The command on node 2 was killed')
+  await expectRings('start 2', { 1: 3, 2: 3, 3: 3 })
+  await expectRings('isolate 3', { 1: 2, 2: 2, 3: 1 })
+  await expectRings('isolate 1', { 1: 1, 2: 1 })
+  await expectRings('heal', { 1: 3, 2: 3, 3: 3 })
+})
+
 test('files are found from the folder of each node, and a failure on one node sets the exit code', async () => {
   const { terminal } = start('sh', '-c', 'test -f "$0" && test $(hostname) != node2', 'package.json')
   terminal.child.stdin?.end('1 sleep 2; echo late\n')

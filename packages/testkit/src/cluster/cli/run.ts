@@ -7,17 +7,13 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Command, CommanderError } from '@commander-js/extra-typings'
 import { CorosyncCluster } from '../cluster.ts'
+import { Instructions, instructions } from './instructions.ts'
 import { NodeRunner } from './node-runner.ts'
 
 const exitCodes = { success: 0, failure: 1, usage: 2 }
 
 /** Long enough that three starting processes on a small host do not look like a failure of the network. */
 const tokenMs = 5000
-
-const instructions = `Type one of these lines, or press Ctrl-C to stop everything:
-  kill 2     kills the command on node 2
-  start 2    starts it again
-  2 COMMAND  runs a shell command on node 2, such as: 2 corosync-cmapctl -s quorate.sum.step u32 1000`
 
 const helpFooter = `
 Example: quorate-cluster tsx replica.ts
@@ -73,34 +69,22 @@ async function runCluster(commandLine: readonly string[], folder: string): Promi
   await using cluster = await CorosyncCluster.start({ nodes: 3, realtime: false, tokenMs })
 
   const interrupted = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)))
-  console.log(`The nodes run in ${join(folder, 'node1')} to node3. ${instructions}\n`)
+  for (const { id, address } of cluster.nodes) {
+    console.log(`Node ${id} has the address ${address}, and runs in ${join(folder, `node${id}`)}`)
+  }
+  console.log(`${instructions}\n`)
 
   const runners = cluster.nodes.map(
     (node) => new NodeRunner(node, commandLine, resolve(folder, `node${node.id}`)),
   )
-  for (const runner of runners) runner.start()
+  for (const runner of runners) await runner.start()
 
-  const input = createInterface({ input: process.stdin }).on('line', (line) => obey(line.trim(), runners))
-  const finished = once(input, 'close').then(() => Promise.all(runners.map((runner) => runner.finish())))
+  const input = createInterface({ input: process.stdin })
+  const finished = new Instructions(cluster, runners)
+    .obeyAll(input)
+    .then(() => Promise.all(runners.map((runner) => runner.finish())))
 
   const successes = await Promise.race([finished, interrupted.then((): boolean[] => [])])
   input.close()
   return successes.includes(false) ? exitCodes.failure : exitCodes.success
-}
-
-function obey(line: string, runners: readonly NodeRunner[]): void {
-  const [, first = '', rest = ''] = /^(\S+)\s+(.+)$/.exec(line) ?? []
-  const findRunner = (id: string) => runners.find((runner) => `${runner.nodeid}` === id)
-  const target = findRunner(rest)
-  const shellHost = findRunner(first)
-
-  if (first === 'kill' && target !== undefined) {
-    target.kill()
-  } else if (first === 'start' && target !== undefined) {
-    target.start()
-  } else if (shellHost !== undefined) {
-    shellHost.runShell(rest)
-  } else if (line !== '') {
-    console.log(instructions)
-  }
 }
