@@ -71,6 +71,25 @@ test('a bundle keeps the strings, the strict mode and the path of its module', a
   match(stdout, /^2 \$\{sum\} \\ ` é \\d undefined file:\S+\/votes\.mjs\n$/, stderr)
 })
 
+test('a stack trace names the files and lines of the application', async () => {
+  write(
+    join(project, 'pay.ts'),
+    `type Cents = number
+
+    export const pay = (amounts: Cents[]) =>
+      amounts
+        .filter((amount) => amount > 0)
+        .map((amount) => Buffer.alloc(-amount))`,
+  )
+
+  const { stdout, stderr } = await buildAndRun(`import { pay } from './pay.ts'
+    // A comment that the bundler drops.
+    try { pay([1]) } catch (error) { console.log(error.stack) }`)
+
+  match(stdout, /^RangeError \[ERR_OUT_OF_RANGE\]: /, stderr)
+  match(stdout, /at \S*pay\.ts:6\n.*\n +at pay \(\S*pay\.ts:6\)\n +at \S*main\.ts:3\n/)
+})
+
 test('a bundle fails if its module throws, or awaits a promise that never settles', async () => {
   const { status, stderr } = await buildAndRun("throw new Error('No JWT_SECRET')")
 

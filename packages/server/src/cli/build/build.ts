@@ -8,13 +8,14 @@ import assert from 'node:assert'
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { createRequire, isBuiltin } from 'node:module'
+import { createRequire, isBuiltin, type SourceMapPayload } from 'node:module'
 import { basename, dirname, extname, join, parse, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { checkFileNeeds, renamedGlobals } from './file-needs.ts'
 import { ownBuildGlobal } from './own-build.ts'
+import { listSourceLines } from './source-lines.ts'
 
 /** Prefers the Node.js in Quorate's package, because Debian 12's is too old. `env` expands `${PATH}`. */
 const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
@@ -52,6 +53,10 @@ export async function buildService(
     stdin: { contents: formatRootModule(modules), resolveDir: '.' },
     write: false,
     metafile: true,
+    // The paths in the source map are relative to this file, which is never written.
+    outfile: 'bundle.js',
+    sourcemap: 'external',
+    sourcesContent: false,
     bundle: true,
     platform: 'node',
     target: 'node20',
@@ -64,14 +69,17 @@ export async function buildService(
     loader: { '.node': 'binary' },
     nodePaths,
   })
-  const code = `${outputFiles[0]?.text}`
+  const readOutput = (suffix: string): string =>
+    `${outputFiles.find(({ path }) => path.endsWith(suffix))?.text}`
+  const code = readOutput('.js')
+  const sourceMap: SourceMapPayload = JSON.parse(readOutput('.map'))
 
   const application = metafile.inputs['<stdin>']?.imports[modules.length - 1]
   assert(application)
   checkFileNeeds(code, metafile, application.path, withoutFiles)
 
   mkdirSync(dirname(outfile), { recursive: true })
-  writeFileSync(outfile, wrapInLauncher(shebang, parse(outfile).name, code))
+  writeFileSync(outfile, wrapInLauncher(shebang, parse(outfile).name, code, sourceMap))
   chmodSync(outfile, 0o755)
 }
 
@@ -119,9 +127,9 @@ const omitAddons: Plugin = {
  * Returns the contents of the build. The code is embedded as a string so that even Node.js 12 can parse the
  * file and report that it is too old. This also denies the code access to `import()`.
  */
-function wrapInLauncher(shebang: string, name: string, code: string): string {
+function wrapInLauncher(shebang: string, name: string, code: string, sourceMap: SourceMapPayload): string {
   const id = createHash('sha256').update(code).digest('hex').slice(0, buildIdLength)
-  const launcher = `${shebang}
+  const formatLauncher = (sourceLines: string): string => `${shebang}
 import { createRequire } from 'module'
 import { fileURLToPath } from 'url'
 import { runInThisContext } from 'vm'
@@ -131,13 +139,14 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.exit(1)
 }
 const path = fileURLToPath(import.meta.url)
-globalThis.${ownBuildGlobal} = { id: '${id}', name: ${JSON.stringify(name)}, path, isLoading: true }
+globalThis.${ownBuildGlobal} = { id: '${id}', name: ${JSON.stringify(name)}, path, isLoading: true, sourceLines: ${JSON.stringify(sourceLines)} }
 const failUnsettled = () => { process.exitCode = 13 }
 process.on('beforeExit', failUnsettled)
 runInThisContext(\`(async (require, __importMeta) => { 'use strict';`
 
   // The offset makes the line numbers in stack traces match those in the file.
-  const lineOffset = launcher.split('\n').length - 1
+  const lineOffset = formatLauncher('').split('\n').length - 1
+  const launcher = formatLauncher(listSourceLines(code, sourceMap, lineOffset + 2))
   const scriptOptions = `{ filename: path, lineOffset: ${lineOffset} }`
   const escapedCode = code.replaceAll(/\\|`|\$\{/g, '\\$&')
 

@@ -11,6 +11,9 @@ export interface OwnBuild {
   /** The file's current path. It may have been moved or renamed since it was built. */
   readonly path: string
 
+  /** The table of source-lines.ts, as JSON. */
+  readonly sourceLines: string
+
   /** True until the application calls `serve`. */
   isLoading: boolean
 }

@@ -7,10 +7,12 @@ import { plain } from '../command-line/text.ts'
 import { isJournal } from '../host/journal.ts'
 import { locateSettings, readSettings } from '../host/settings.ts'
 import { type OwnBuild, ownBuild } from './own-build.ts'
+import { mapStackTraces } from './source-lines.ts'
 
 // The build's launcher has always set `ownBuild` by the time this module runs.
 const build = ownBuild as OwnBuild
 
+mapStackTraces(build.path, build.sourceLines)
 restrictModuleLoading()
 definePlaceholderPaths()
 loadServiceEnvironment()
