@@ -17,7 +17,7 @@ export function describeInstance(prototype: Prototype): string {
 
   const className = prototype.constructor?.name
   if (className === 'Promise') return 'a promise'
-  return `an instance of ${className ?? 'a class'}`
+  return `an instance of ${className || 'an anonymous class'}`
 }
 
 /** Describes the location of a value by the keys that lead to it, as in `.users[0].name`. */

@@ -28,6 +28,7 @@ const invalidStates: readonly (readonly [object, RegExp])[] = [
   [{ a: { b: () => 1 } }, /^state\.a\.b cannot be restored .*it is a function/],
   [{ list: [1, Symbol('x')] }, /^state\.list\[1\] .*a symbol/],
   [{ at: new Point() }, /^state\.at .*an instance of Point/],
+  [{ at: new (class {})() }, /^state\.at .*an instance of an anonymous class/],
   [{ bytes: Buffer.from('a') }, /^state\.bytes .*an instance of Buffer/],
   // biome-ignore lint/suspicious/noSparseArray: checkState must reject the hole.
   [{ list: [1, , 3] }, /^state\.list .*an array with holes or named properties/],

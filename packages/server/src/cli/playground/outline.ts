@@ -90,7 +90,7 @@ function digestSource(value: unknown): string {
 function describeType(value: unknown): string {
   if (value === null || value === undefined) return unknownType
 
-  const name = typeof value === 'object' ? (value.constructor?.name ?? 'Object') : typeof value
+  const name = typeof value === 'object' ? value.constructor?.name || 'Object' : typeof value
   const article = /^[AO]/.test(name) ? 'an' : 'a'
   return `${article} ${name}`
 }
