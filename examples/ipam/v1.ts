@@ -8,6 +8,7 @@ import {
   type Context,
   declareEvents,
   defineMachine,
+  type EffectAttempt,
   type EffectOutcome,
   type StateOf,
   Table,
@@ -169,12 +170,12 @@ export const machine = defineMachine({
 
 /**
  * Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on
- * another node.
+ * another node. The id is the same each time, so the receiver can drop a notice that it already has.
  */
-async function notify({ webhook, expired }: ExpiryNotice, { signal }: { signal: AbortSignal }) {
+async function notify({ webhook, expired }: ExpiryNotice, { id, signal }: EffectAttempt) {
   const response = await fetch(webhook, {
     method: 'POST',
-    headers: { 'content-type': 'application/json' },
+    headers: { 'content-type': 'application/json', 'idempotency-key': id },
     body: JSON.stringify({ expired }),
     redirect: 'manual', // Otherwise, the status 200 of a login page would count as a success.
     signal,

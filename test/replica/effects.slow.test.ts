@@ -272,7 +272,9 @@ testRule(
 
     equal([...group.running.keys()], ['a@3'])
     is(first.lease.expiresAtNs(), 0n)
-    ok((group.running.get('a@3') as EffectAttempt).token > first.token)
+    const second = group.running.get('a@3') as EffectAttempt
+    ok(second.token > first.token)
+    equal([second.id, second.key], [first.id, 'a'])
 
     group.cluster.network.heal()
     await group.cluster.clock.advance(10_000)

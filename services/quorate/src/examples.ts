@@ -10,6 +10,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   // Running and monitoring a node
   'quorate serve': ['quorate serve --dev', 'quorate serve --storage /var/lib/quorate --host 10.0.0.1'],
   'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .problems'],
+  'quorate effects': ['quorate effects', 'quorate effects jobs/ --json'],
   'quorate events': [
     'quorate events',
     'quorate events --follow',

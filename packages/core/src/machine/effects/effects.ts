@@ -34,7 +34,7 @@ import { Workers } from './workers.ts'
 
 export type { Effect, EffectOutcome, Offer, OfferedEffect, RegisteredWorker, Settlement }
 
-type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | keyof Placement>
+type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | 'startedMs' | keyof Placement>
 
 /** An effect whose `done` function has yet to run, with its encoded outcome. */
 interface EndedEffect {
@@ -170,7 +170,7 @@ export class Effects {
   }
 
   /** Starts an effect. Returns false if its key is in use. */
-  start({ key, name, input, isByUser, labels, avoid }: NewEffect, nowMs: number): boolean {
+  start({ key, name, input, isByUser, labels, avoid, startedMs }: NewEffect, nowMs: number): boolean {
     if (this.#byKey.has(key)) return false
 
     this.journal.record(() => {
@@ -191,6 +191,7 @@ export class Effects {
       attemptsIfLost: 0,
       isStopped: false,
       lastError: null,
+      ...(startedMs !== undefined && { startedMs }),
     })
     this.#startedCount += 1
 

@@ -41,6 +41,9 @@ export interface Effect extends Placement {
   /** Number of effects that were started earlier. It orders effects with the same `waitsUntilMs`. */
   readonly sequence: number
 
+  /** Time of day at which a reducer started it. Absent before protocol version 3, which keeps old digests. */
+  readonly startedMs?: number
+
   /** Number of the last attempt, which may still be running; 0 before the first. */
   readonly attempt: number
 

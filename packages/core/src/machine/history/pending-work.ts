@@ -61,6 +61,9 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
   /** Size of the encoded input. */
   readonly bytes: number
 
+  /** When it started, in milliseconds since 1970, or `null` if that was before protocol version 3. */
+  readonly startedMs: number | null
+
   /** The node that is running the effect, or `null` while the effect is waiting. */
   readonly nodeid: number | null
 
@@ -98,6 +101,7 @@ export function* listEffects(
       bytes: input.length,
       labels: [...effect.labels],
       attempt: effect.attempt,
+      startedMs: effect.startedMs ?? null,
       lastError: presentLastError(effect),
       nodeid: worker?.nodeid ?? null,
       dueMs: waitsUntilMs === null ? null : waitsUntilMs + timeOfDayOffsetMs,

@@ -24,6 +24,9 @@ export interface EntryRules {
 
   /** Whether a cron timer that is scheduled again without a change keeps its pending times (when.ts). */
   readonly cronKeepsPlace: boolean
+
+  /** Whether an effect stores when it started, from which its id is derived (effects/effect-id.ts). */
+  readonly effectsHaveStartTimes: boolean
 }
 
 const prerelease: EntryRules = {
@@ -33,6 +36,7 @@ const prerelease: EntryRules = {
   sharedWritesFail: false,
   isolatesIndexFunctions: false,
   cronKeepsPlace: false,
+  effectsHaveStartTimes: false,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -42,7 +46,7 @@ const protocol2: EntryRules = {
   sharedWritesFail: true,
   isolatesIndexFunctions: true,
 }
-const protocol3: EntryRules = { ...protocol2, cronKeepsPlace: true }
+const protocol3: EntryRules = { ...protocol2, cronKeepsPlace: true, effectsHaveStartTimes: true }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */
 export function findEntryRules(id: GroupId | null, { protocol }: Versions): EntryRules {

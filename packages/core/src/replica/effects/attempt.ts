@@ -10,6 +10,7 @@ import { messageOf, QuorateError, Rejection } from '../../errors.ts'
 import { decode } from '../../machine/data/decode.ts'
 import { frozenCopy } from '../../machine/data/frozen-copy.ts'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
+import { deriveEffectId } from '../../machine/effects/effect-id.ts'
 import type { Effect, EffectOutcome } from '../../machine/effects/effects.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import { leaseExpired } from '../calls/call-errors.ts'
@@ -48,6 +49,15 @@ export interface EffectLease extends HeldLease {
 /** The second argument of an effect's handler. */
 export interface EffectAttempt extends Pick<EffectLease, 'signal'> {
   /**
+   * A UUID that is the same in every attempt, on any node, and differs for each call of `ctx.start`, also after a
+   * restore. Send it as an idempotency key.
+   */
+  readonly id: string
+
+  /** The key that the reducer passed to `ctx.start`. A later effect can have it again. */
+  readonly key: string
+
+  /**
    * Fencing token: a safe integer that increases with every attempt. A service that remembers the highest
    * token it has seen can reject requests from earlier attempts.
    */
@@ -64,6 +74,10 @@ export type EffectHandler = (input: unknown, attempt: EffectAttempt) => unknown
 
 interface AttemptOptions {
   readonly effect: Effect
+
+  /** In a combined machine, the prefix that the effect's part does not see in its keys. */
+  readonly keyPrefix: string
+
   readonly rules: EffectRules
   readonly handler: EffectHandler
   readonly clock: Clock
@@ -146,13 +160,15 @@ export class Attempt {
   }
 
   async #callHandler(): Promise<EffectOutcome> {
-    const { effect, handler } = this.#options
+    const { effect, keyPrefix, handler } = this.#options
     const { token, attempt, name } = effect
+    const id = deriveEffectId(effect)
+    const key = effect.key.slice(keyPrefix.length)
     const lease = this.#createHandlerLease()
 
     let result: unknown
     try {
-      result = await handler(decode(effect.input), { signal: lease.signal, token, attempt, lease })
+      result = await handler(decode(effect.input), { id, key, signal: lease.signal, token, attempt, lease })
     } catch (error) {
       this.thrown = error
       this.isLast = error instanceof Rejection && this.#abortOutcome === null

@@ -78,7 +78,8 @@ export function createRegistrations(
     }
 
     const rules = machine.effects.get(name) as EffectRules
-    registrations.set(namePrefix + name, { handler: handler as EffectHandler, rules, concurrency })
+    const registration = { handler: handler as EffectHandler, rules, concurrency, keyPrefix: namePrefix }
+    registrations.set(namePrefix + name, registration)
   }
   return registrations
 }

@@ -48,6 +48,9 @@ export interface Registration {
   readonly handler: EffectHandler
   readonly rules: EffectRules
   readonly concurrency: number
+
+  /** The prefix of the effect's part in a combined machine. Default: none. */
+  readonly keyPrefix?: string
 }
 
 interface Assignment {
@@ -227,9 +230,10 @@ export class EffectWorker {
       return
     }
 
-    const { rules, handler } = registration
+    const { rules, handler, keyPrefix = '' } = registration
     const attempt = new Attempt({
       effect,
+      keyPrefix,
       rules,
       handler,
       clock: this.#options.clock,

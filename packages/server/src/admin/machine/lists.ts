@@ -92,16 +92,21 @@ export function listTimers(replica: Replica, options: SearchOptions): MachineLis
 export function listEffects(replica: Replica, options: SearchOptions): MachineList<EffectInfo> {
   const effects = replica.admin.effects()
 
-  return searchPending(effects, options, ({ key, call, labels, attempt, nodeid, dueMs, lastError }) => ({
-    key,
-    name: call.name,
-    input: asJson(call.input, valueLengthMax),
-    labels: [...labels],
-    attempt,
-    node: nodeid,
-    dueMs,
-    lastError,
-  }))
+  return searchPending(
+    effects,
+    options,
+    ({ key, call, labels, attempt, nodeid, startedMs, dueMs, lastError }) => ({
+      key,
+      name: call.name,
+      input: asJson(call.input, valueLengthMax),
+      labels: [...labels],
+      attempt,
+      node: nodeid,
+      startedMs,
+      dueMs,
+      lastError,
+    }),
+  )
 }
 
 function searchPending<Pending extends PendingWork, Item>(

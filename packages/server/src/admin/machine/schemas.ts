@@ -81,6 +81,10 @@ const effect = z
     labels: z.array(z.string()).readonly().describe('Labels that a node needs to perform the effect'),
     attempt: z.int().describe('Number of the current or last attempt; 0 before the first'),
     node: z.int().nullable().describe('Node that performs it; `null` while it waits'),
+    startedMs: z
+      .number()
+      .nullable()
+      .describe('Milliseconds since 1970; `null` if it started before protocol version 3'),
     dueMs: z
       .number()
       .nullable()

@@ -107,6 +107,34 @@ test('Ctrl-C in "node drain" says that the node stays drained', async () => {
   match(text, /stays drained.*mail node resume 1/)
 })
 
+test('"effects" lists an open effect with its node, attempt, age and last error, until it is done', async () => {
+  let finish: (() => void) | undefined
+  const deliver = (_: null, { attempt }: { attempt: number }) => {
+    if (attempt === 1) throw new Error('No \x1b[31mpostman\ntoday')
+    return new Promise<void>((resolve) => (finish = resolve))
+  }
+  await using group = await DevGroup.open(defineService({ machine: v1, perform: { deliver } }), { log: null })
+  const effects = async (...args: string[]) => (await mail(['effects', ...args, '--url', group.url(1)])).text
+  const beforeMs = Date.now()
+
+  await group.node(1).replica.submit.send(null)
+  await waitUntil(() => finish !== undefined)
+
+  match(
+    await effects(),
+    /^NAME +KEY +NODE +ATTEMPT +AGE +LAST ERROR\ndeliver +letter +\d +2 +[\d.]+m?s +No .*today$/,
+  )
+  not.match(await effects(), '\x1b')
+  match(await effects('parcel'), 'no such open effects')
+
+  const [{ key, startedMs }] = JSON.parse(await effects('lett', '--json'))
+  is(key, 'letter')
+  ok(Math.abs(startedMs - beforeMs) < 60_000)
+
+  finish?.()
+  await waitUntil(async () => (await effects('--json')) === '[]')
+})
+
 test('a service can back itself up, and its advice without a majority mentions only its own CLI', async () => {
   await using group = await DevGroup.open(defineService({ machine: v1, setup() {} }), { log: null })
   await group.createToken('ann', { role: 'operator', token: 'secret' })

@@ -3,6 +3,7 @@
 
 import type { Command } from '../command-line/index.ts'
 import { addConfigCommands } from './config.ts'
+import { addEffectsCommand } from './effects.ts'
 import { addEventsCommand } from './events.ts'
 import { addFencedCommand } from './fenced.ts'
 import { addMembersCommands } from './members.ts'
@@ -76,6 +77,7 @@ export { loadStorageActions } from './storage/commands.ts'
 export function operatorCommands(cli: Command, shell: Shell): void {
   addStatusCommand(cli, shell)
   addEventsCommand(cli, shell)
+  addEffectsCommand(cli, shell)
   addMembersCommands(cli, shell)
   addNodeCommands(cli, shell)
   addUpgradeCommands(cli, shell)
