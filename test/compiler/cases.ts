@@ -7,7 +7,8 @@
 
 /** Declarations that every case can use. */
 export const prelude = `
-import { type DraftState, declareEvents, defineMachine, isUser, type ReadonlyState, type Replica, Table, withoutFields } from '@quorate/core'
+import { connect } from '@quorate/client'
+import { type DraftState, declareData, declareEvents, defineMachine, type EffectOutcome, isRejection, isUser, type ReadonlyState, type Replica, Table, withoutFields } from '@quorate/core'
 import { defineService, operationsOf, query } from '@quorate/server'
 import { z } from 'zod'
 
@@ -36,14 +37,11 @@ export interface Case {
   readonly name: string
   readonly code: string
 
-  /** A string that the first line of the error must contain, or `null` if the code must compile. */
-  readonly expectedError: string | null
+  /** A string that the first line of each error must contain, or `null` if the code must compile. */
+  readonly expectedError: string | readonly string[] | null
 
   /** True if the message is the compiler's own comparison of two types, which may be long. */
   readonly mayBeLong?: boolean
-
-  /** True if the compiler adds its own error to ours, as it does for an option that is written out. */
-  readonly hasSecondError?: boolean
 }
 
 // ---- Inherited writers
@@ -143,8 +141,7 @@ function* inheritedReaderCases(): Iterable<Case> {
       yield {
         name: `${kind} is inherited, and its table has ${change}`,
         code: inheritReader(reader, table),
-        expectedError: isCompatible ? null : 'is not assignable',
-        mayBeLong: true,
+        expectedError: isCompatible ? null : 'so rewrite them',
       }
     }
   }
@@ -183,7 +180,7 @@ const hideNotes = `
   }`
 
 const versionChangeCases: Case[] = [
-  ...['reducers.count', 'reducers.size', 'timers.forget', 'effects.report'].map((name) => ({
+  ...['count', 'size', 'timers { forget }', 'effects { report }'].map((name) => ({
     name: `a table has changed, and the error names ${name}`,
     code: changeOneTable(''),
     expectedError: name,
@@ -200,7 +197,6 @@ const versionChangeCases: Case[] = [
       const reducers = withoutFields(['count'], next.reducers)
       defineMachine({ ...next, version: 2, initial: initial2, migrate: initial2, reducers })`,
     expectedError: 'Written for another type of state.notes',
-    hasSecondError: true,
   },
   ...(['no index', 'an index of another type'] as const).map((change) => ({
     name: `a reducer is inherited, and its table has ${change}`,
@@ -218,8 +214,7 @@ const versionChangeCases: Case[] = [
     name: 'a table has one more index, and there is no migrate',
     code: `const notes = new Table<Note>().indexedBy({ text: (note) => note.text, length: (note) => note.text.length })
       defineMachine({ ...next, version: 2, initial: () => ({ notes, count: 0 }) })`,
-    expectedError: 'is not assignable',
-    mayBeLong: true,
+    expectedError: 'so add migrate',
   },
   {
     name: 'a reducer is inherited, and a field is gone',

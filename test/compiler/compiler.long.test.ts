@@ -1,4 +1,4 @@
-// Compiles the cases of cases.ts with the oldest supported TypeScript and with ours, as `tsc --strict` does.
+// Compiles all cases with the oldest supported TypeScript and with ours, as `tsc --strict` does.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -7,7 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
-import { type Case, cases, prelude } from './cases.ts'
+import { type Case, cases as generalCases, prelude } from './cases.ts'
+import { rejectionCases, upgradeCases } from './upgrade-cases.ts'
+
+const cases = [...generalCases, ...upgradeCases, ...rejectionCases]
 
 /** A compiler message starts with the offending value's type, truncated to 320 characters. */
 const messageLengthMax = 420
@@ -38,18 +41,19 @@ test.before(() => {
 test.after(() => rmSync(folder, { recursive: true }))
 
 function findProblem(testCase: Case, messages: readonly string[]): string | null {
-  const { expectedError, mayBeLong, hasSecondError } = testCase
-  const [message] = messages
-  if (message === undefined) return expectedError === null ? null : 'compiles'
-  if (expectedError === null) return 'does not compile'
-  if (messages.length !== (hasSecondError ? 2 : 1)) return `has ${messages.length} errors`
-  if (!message.split('\n')[0]?.includes(expectedError)) {
-    return `does not say "${expectedError}" in its first line`
+  const expectedErrors = [testCase.expectedError ?? []].flat()
+  if (messages.length !== expectedErrors.length) {
+    return `has ${messages.length} errors instead of ${expectedErrors.length}`
   }
 
-  return mayBeLong || message.length <= messageLengthMax
-    ? null
-    : `has an error of ${message.length} characters`
+  for (const [index, message] of messages.entries()) {
+    const expected = expectedErrors[index] as string
+    if (!message.split('\n')[0]?.includes(expected)) return `does not say "${expected}" in its first line`
+    if (!testCase.mayBeLong && message.length > messageLengthMax) {
+      return `has an error of ${message.length} characters`
+    }
+  }
+  return null
 }
 
 function checkOutput(output: string): void {

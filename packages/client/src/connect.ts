@@ -114,8 +114,13 @@ export interface ServiceClient<Types extends Operations> {
   isRejection<Code extends (Types & ServiceTypes)['rejectionCode']>(
     error: unknown,
     code?: Code,
-  ): error is ServiceRejection<Code>
+  ): error is RejectionOf<(Types & ServiceTypes)['rejectionData'], Code>
 }
+
+/** One `ServiceRejection` for each code, so that a check of `code` narrows `data`. */
+type RejectionOf<Data, Code extends string> = Code extends keyof Data
+  ? ServiceRejection<Code, Data[Code]>
+  : ServiceRejection<Code>
 
 /** The built-in service of each node: status, tokens, TLS, members, settings and the log. */
 export type AdminClient = ServiceClient<AdminOperations>
@@ -257,7 +262,7 @@ function createClient<Types extends Operations>(
     watch: createMethods((...args) => bindCalls().watch(...args)),
     live: createMethods((name, input) => bindCalls().live(name, input)),
     events: (streamOptions?: StreamOptions) => bindCalls().events(streamOptions),
-    isRejection: (error: unknown, code?: string): error is ServiceRejection =>
+    isRejection: (error: unknown, code?: string): error is never =>
       error instanceof ServiceRejection && error.code === (code ?? error.code),
   }
   return client as ServiceClient<Types>

@@ -22,7 +22,7 @@ export {
 export { Node, type NodeRequest } from './base/channels/node.ts'
 export { NoResponse } from './base/channels/transport.ts'
 export { encodeJson } from './base/encode.ts'
-export { errorOf, failureOf } from './base/errors.ts'
+export { errorOf, failureOf, isUnavailable } from './base/errors.ts'
 export { parseJson } from './base/json.ts'
 export { askMajority } from './base/majority.ts'
 export { placeholder, protectNames } from './base/names.ts'

@@ -137,17 +137,17 @@ recognizeCopies(QuorateError, 'QuorateError')
  * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
  * ```
  */
-export class Rejection<Code extends string = string> extends Error {
+export class Rejection<Code extends string = string, Data = unknown> extends Error {
   override readonly name = 'Rejection'
   readonly code: Code
 
   /** Details for the caller. May hold anything that the input of a command may hold. */
-  readonly data: unknown
+  readonly data: Data
 
-  constructor(code: Code, message: string = code, data?: unknown) {
+  constructor(code: Code, message: string = code, data?: NoInfer<Data>) {
     super(message)
     this.code = code
-    this.data = data
+    this.data = data as Data
   }
 }
 

@@ -1,6 +1,16 @@
 // Exports for Quorate's own packages. They are not part of the public API, and may change in any release.
 
 export { findSimilarName } from './check-options.ts'
+export type {
+  Anything,
+  Concat,
+  Listed,
+  Observed,
+  ObservedNames,
+  OrObserved,
+  OrPlaceholders,
+  Unless,
+} from './machine/define/compiler-messages.ts'
 export { issuePathOf, parseInput } from './machine/define/input-schemas.ts'
 export { defaultMachineLimits } from './machine/define/limits.ts'
 export { catchParseError, needsNewerSchema } from './machine/define/newer-inputs.ts'

@@ -38,6 +38,9 @@ export interface ServiceTypes {
   readonly event: unknown
 
   readonly rejectionCode: string
+
+  /** The type of `data` for each code. */
+  readonly rejectionData?: object
 }
 
 type AnyCalls = Readonly<Record<string, (input: unknown) => unknown>>
@@ -59,14 +62,14 @@ export interface Page<Item = unknown> {
 }
 
 /** Thrown if the service rejects a call. A rejected command changed nothing unless `outcome` is `unknown`. */
-export class ServiceRejection<Code extends string = string> extends ServiceError {
+export class ServiceRejection<Code extends string = string, Data = unknown> extends ServiceError {
   declare readonly code: Code
 
   /** Data that the reducer attached to the rejection. An object is also copied to `details`. */
-  readonly data: unknown
+  readonly data: Data
 
-  constructor(code: Code, message: string, data: unknown, outcome: Outcome) {
-    super(code, message, { outcome, details: typeof data === 'object' ? { ...data } : {} })
+  constructor(code: Code, message: string, data: Data, outcome: Outcome) {
+    super(code, message, { outcome, details: typeof data === 'object' ? { ...(data as object) } : {} })
     this.data = data
   }
 }

@@ -124,7 +124,7 @@ export class Dispatcher {
       return (await call.finish(handler(call))) as Awaited<Result>
     } catch (error) {
       const progress = call.markFailed()
-      throw failures.describe(error, { statuses: instance.version.statuses, progress })
+      throw failures.describe(error, { service: instance.version, progress })
     } finally {
       releaseMemory?.()
     }
@@ -179,7 +179,7 @@ export class Dispatcher {
     } catch (error) {
       const progress = command?.markFailed()
       const cause = isCommand ? error : wrapQueryError(name, error)
-      throw failures.describe(cause, { statuses: instance.version.statuses, codec: request.codec, progress })
+      throw failures.describe(cause, { service: instance.version, codec: request.codec, progress })
     } finally {
       releaseMemory?.()
     }

@@ -9,6 +9,7 @@ import type { Codec } from '@quorate/client/internal'
 import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
+import type { RejectionOptions } from '../service/rejection-options.ts'
 
 /**
  * How far a call got with its command. This determines the outcome of a failure, regardless of how the
@@ -30,8 +31,8 @@ const outcomeByProgress = {
 
 /** The facts about a call that decide how its failure is reported. */
 export interface CallFacts {
-  /** Statuses of rejections, by their codes. Default: 409. */
-  readonly statuses?: Readonly<Record<string, number | undefined>> | undefined
+  /** The version of the service that handled the call. By default, each rejection has the status 409. */
+  readonly service?: RejectionOptions
 
   /** Encodes the data of a rejection as the field `data`. Default: its fields become those of the error. */
   readonly codec?: Codec
@@ -103,13 +104,22 @@ export class Failures {
     return { status: 503, code: toHttpCode(rootCause), message: clientMessages[rootCause] ?? message }
   }
 
-  #describeRejection({ code, message, data }: Rejection, { statuses = {}, codec }: CallFacts): Failure {
+  #describeRejection({ code, message, data }: Rejection, { service = {}, codec }: CallFacts): Failure {
     try {
       // Clients recognize a rejection by its `data` field, so it is `null` rather than absent.
       const details = codec === undefined ? (data as object) : { data: codec.encode(data) ?? null }
       if (code === memoryFull.code) return { ...memoryFull, message, details }
 
-      return { status: statuses[code] ?? defaultRejectionStatus, code, message, details }
+      const failure = {
+        status: findByCode(service.statuses, code) ?? defaultRejectionStatus,
+        code,
+        message,
+        details,
+      }
+      const computeWait = findByCode(service.retryAfterMs, code)
+      if (computeWait === undefined) return failure
+
+      return { ...failure, headers: { 'retry-after': formatRetryAfter(computeWait(data as never)) } }
     } catch (cause) {
       return this.#reportBug(
         new ServiceBug(500, 'bad-result', `The data of the rejection '${code}' cannot be sent`, cause),
@@ -126,6 +136,20 @@ export class Failures {
     const { stack } = Object(cause) as Partial<Error>
     return { status, code, message: `${message}: ${reasonOf(cause)}`, details: { stack } }
   }
+}
+
+/** A reducer may choose any code, even the name of a method of `Object`. */
+function findByCode<Value>(values: Readonly<Record<string, Value>> = {}, code: string): Value | undefined {
+  return Object.hasOwn(values, code) ? values[code] : undefined
+}
+
+/** @throws {TypeError} if the service's function has not returned a duration */
+function formatRetryAfter(waitMs: number): string {
+  const seconds = Math.max(0, Math.ceil(waitMs / 1000))
+  if (typeof waitMs !== 'number' || !Number.isSafeInteger(seconds)) {
+    throw new TypeError(`retryAfterMs must return milliseconds (got ${waitMs})`)
+  }
+  return `${seconds}`
 }
 
 function determineOutcome(

@@ -7,11 +7,27 @@
 
 import { inspect } from 'node:util'
 import type { TypedService } from '@quorate/client'
-import type { Caller, EffectHandlers, EventOf, Machine, RejectionCodeOf } from '@quorate/core'
+import type {
+  Caller,
+  EffectHandlers,
+  EventOf,
+  Machine,
+  RejectionCodeOf,
+  RejectionDataOf,
+} from '@quorate/core'
+import type {
+  Anything,
+  Observed,
+  ObservedNames,
+  OrObserved,
+  OrPlaceholders,
+  Unless,
+} from '@quorate/core/internal'
 import type { Role } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
 import { describeLostOption } from './lost-rules.ts'
 import type { AnyOperation, Kind } from './operation.ts'
+import { checkRejectionOptions } from './rejection-options.ts'
 import type { ServiceNode } from './service-node.ts'
 import type {
   Checked,
@@ -24,6 +40,7 @@ import type {
   ReadMistakes,
 } from './service-types.ts'
 import { expandEntry, expandEvents, rejectDefinition } from './shorthand.ts'
+import type { Breakable, VersionMistakes } from './successor.ts'
 
 /** Options that an adapter adds to each definition, such as the HTTP adapter's `routes`. */
 // biome-ignore lint/suspicious/noEmptyInterface lint/correctness/noUnusedVariables: the adapters augment it.
@@ -34,8 +51,19 @@ export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   /** The role that may follow the machine's events. Users also need `userEvents`. Default: nobody may. */
   readonly events?: Events & Role
 
-  /** HTTP statuses of rejections, by their codes. Default: 409. */
+  /**
+   * HTTP statuses of rejections, by their codes. Clients take 502 to 504 for a failed node, so these are not
+   * allowed. Default: 409.
+   */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
+
+  /**
+   * For a code with the status 429, returns how long the client should wait, given the rejection's data. The header
+   * `Retry-After` has this time, rounded up to seconds. Default: one second.
+   */
+  readonly retryAfterMs?: {
+    readonly [Code in RejectionCodeOf<M>]?: (data: RejectionDataOf<M, Code>) => number
+  }
 
   /**
    * Comes before each name in the paths, as in `/commands/locks/acquire`. Default: none, or the name of its
@@ -133,6 +161,12 @@ export interface ServiceDefinition<
    */
   readonly previous?: ServicePart
 
+  /**
+   * The types that this version changes on purpose, although the clients of `previous` rely on them, such as
+   * `['watches.flags', 'events']`. A later version does not inherit this. Default: the compiler rejects such changes.
+   */
+  readonly breaks?: readonly Breakable[]
+
   /** Version of the build, for the status. */
   readonly build?: string
 }
@@ -182,6 +216,22 @@ type SetupRule<M extends Machine, Context> = undefined extends Context
 
 type OrEmpty<Entries> = unknown extends Entries ? Record<never, never> : Entries
 
+/** The types of a service as its clients see them. */
+type ClientTypes<M, Commands, Queries, Watches, Events> = {
+  readonly commands: CommandCalls<M, Commands>
+  readonly queries: ReadCalls<'queries', Queries>
+  readonly watches: ReadCalls<'watches', Watches>
+  readonly event: [Events] extends [never] ? never : EventOf<M>
+  readonly rejectionCode: RejectionCodeOf<M>
+  readonly rejectionData: { readonly [Code in RejectionCodeOf<M>]: RejectionDataOf<M, Code> }
+}
+
+/** Stands in for an entry of a definition that has failed to compile. */
+interface AnyEntry {
+  readonly kind: Anything
+  readonly types?: Record<'input' | 'result' | 'machine', Anything>
+}
+
 /** The result of `defineService`. */
 export interface DefinedService<
   M extends Machine,
@@ -193,16 +243,10 @@ export interface DefinedService<
   Kinds extends string,
 > extends Service<M>,
     ServicePart,
-    TypedService<{
-      readonly commands: CommandCalls<M, Commands>
-      readonly queries: ReadCalls<'queries', Queries>
-      readonly watches: ReadCalls<'watches', Watches>
-      readonly event: [Events] extends [never] ? never : EventOf<M>
-      readonly rejectionCode: RejectionCodeOf<M>
-    }> {
+    TypedService<ClientTypes<M, Commands, Queries, Watches, Events>> {
   /**
-   * The options without `machine`, `previous`, `build`, `routes` and `userEvents`, so that the next version
-   * names only what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
+   * The options without `machine`, `previous`, `breaks`, `build`, `routes` and `userEvents`, so that the next
+   * version names only what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
    */
   readonly definition: PlainOptions<M, Events, Kinds> & {
     readonly commands: OrEmpty<Commands>
@@ -226,6 +270,9 @@ export interface DefinedService<
  * await serve(service)
  * ```
  *
+ * If the definition reuses entries that do not fit its machine, or would break the clients of `previous`, the
+ * compiler lists them in an error about `this`.
+ *
  * @throws {TypeError} if the definition is invalid
  */
 export function defineService<
@@ -237,18 +284,64 @@ export function defineService<
   Events = never,
   Context = unknown,
   const Kinds extends string = never,
+  Previous = unknown,
+  Breaks extends Breakable = never,
+  Setup = unknown,
+  SeenCommands = unknown,
+  SeenQueries = unknown,
+  SeenWatches = unknown,
+  QueryNames extends string = never,
+  WatchNames extends string = never,
 >(
+  this: NoInfer<
+    Unless<
+      VersionMistakes<{
+        machine: M
+        setup: Setup
+        previous: Previous
+        breaks: Breaks
+        commands: OrObserved<Commands, SeenCommands>
+        queries: OrObserved<Queries, SeenQueries>
+        watches: OrObserved<Watches, SeenWatches>
+        types: ClientTypes<M, Commands, Queries, Watches, Events>
+      }>
+    >
+  >,
   definition: ServiceDefinition<M, Commands, CommandNames, Queries, Watches, Events, Context, Kinds> &
-    NoInfer<SetupRule<M, NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>>>,
-): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
+    NoInfer<SetupRule<M, NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>>> & {
+      readonly previous?: Previous
+      readonly breaks?: readonly Breaks[]
+      readonly setup?: Setup
+      readonly commands?: Observed<SeenCommands>
+      readonly queries?: Observed<SeenQueries> & ObservedNames<QueryNames>
+      readonly watches?: Observed<SeenWatches> & ObservedNames<WatchNames>
+    },
+): DefinedService<
+  M,
+  OrPlaceholders<Commands, CommandNames, AnyEntry>,
+  OrPlaceholders<Queries, QueryNames, AnyEntry>,
+  OrPlaceholders<Watches, WatchNames, AnyEntry>,
+  Events,
+  Context,
+  Kinds
+> {
   // The type parameters only serve the caller. At run time, the definition is validated as plain data.
   const untyped = definition as unknown as ServiceDefinition
-  const { machine, previous, build, routes: _routes, userEvents: _userEvents, ...inheritable } = untyped
+  const {
+    machine,
+    previous,
+    build,
+    breaks: _breaks,
+    routes: _routes,
+    userEvents: _userEvents,
+    ...inheritable
+  } = untyped
   const { namespace } = inheritable
 
   if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
   if (previous !== undefined) checkPrevious(untyped, previous?.versions?.[0])
   checkHandlers(untyped)
+  checkBreaks(untyped)
 
   const newest = expandDefinition(untyped)
   if (previous !== undefined) {
@@ -297,6 +390,7 @@ const knownOptions: readonly string[] = [
   'watches',
   'events',
   'statuses',
+  'retryAfterMs',
   'namespace',
   'authenticate',
   'userEvents',
@@ -306,12 +400,14 @@ const knownOptions: readonly string[] = [
   'setup',
   'routes',
   'previous',
+  'breaks',
   'build',
 ] satisfies (keyof ServiceDefinition)[]
 
 /** Validates a definition, and converts all of its entries to the long form. */
 function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
   checkOptions(definition)
+  checkRejectionOptions(definition)
 
   const { machine, events, userEvents, authenticate } = definition
   const operations = new Map<string, AnyOperation>()
@@ -440,6 +536,22 @@ function checkPrevious(
       `namespace must stay ${inspect(previous.namespace)}, as in previous (got ${inspect(namespace)})`,
     )
   }
+}
+
+/** Checks that each exemption names something that the clients of `previous` can use. */
+function checkBreaks({ breaks = [], previous }: ServiceDefinition): void {
+  if (!Array.isArray(breaks)) {
+    rejectDefinition(`breaks must be a list such as ['watches.flags'] (got ${inspect(breaks)})`)
+  }
+
+  const old = previous?.versions[0]
+  const names = [
+    ...[...(old?.operations.keys() ?? [])].map((key) => key.replace('/', '.')),
+    ...(old?.machine?.rejections ?? []).map((code) => `rejectionData.${code}`),
+  ]
+
+  const unknown = breaks.find((name) => !names.includes(name))
+  if (unknown !== undefined) rejectDefinition(`breaks has ${inspect(unknown)}, which previous does not have`)
 }
 
 /** The namespace of the built-in service. */

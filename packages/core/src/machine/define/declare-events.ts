@@ -1,6 +1,6 @@
-// Declares the type of the events that a machine emits. The declaration is only for the compiler. Events are
-// deliberately not validated at run time, because replicas may have different versions of a schema library,
-// and a check in `ctx.emit` could then make them diverge.
+// Declares the types of a machine's events, and of the data of its rejections. A declaration is only for the
+// compiler. The values are deliberately not validated at run time, because replicas may have different versions
+// of a schema library, and a check in a reducer could then make them diverge.
 
 import { inspect } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
@@ -22,11 +22,20 @@ export function declareEvents<Event>(): EventDeclaration<Event> {
   return { '~standard': {} }
 }
 
-/** Validates the `events` option, which a JavaScript caller could set to anything, including `null`. */
-export function checkEvents(events: EventDeclaration | undefined): void {
-  if (events === undefined) return
+/**
+ * Declares the data of a rejection by its type, without a schema library.
+ *
+ * ```ts
+ * rejectionData: { held: declareData<{ holder: string }>() },
+ * ```
+ */
+export const declareData: <Data>() => EventDeclaration<Data> = declareEvents
 
-  if (events?.['~standard'] === undefined) {
-    badOption(`events must be a Standard Schema or declareEvents<Type>() (got ${inspect(events)})`)
+/** Validates a declaration, which a JavaScript caller could set to anything, including `null`. */
+export function checkDeclaration(path: string, declaration: unknown, declarer: string): void {
+  if (declaration === undefined) return
+
+  if ((declaration as EventDeclaration | null)?.['~standard'] === undefined) {
+    badOption(`${path} must be a Standard Schema or ${declarer}<Type>() (got ${inspect(declaration)})`)
   }
 }

@@ -8,16 +8,29 @@ import { type EffectDefinition, type EffectWork, resolveEffectRules } from '../e
 import { ApplicationState } from '../run/application-state.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { buildFunctions } from './build-functions.ts'
-import { checkEvents, type EventDeclaration } from './declare-events.ts'
+import type {
+  Anything,
+  Observed,
+  ObservedNames,
+  OrObserved,
+  OrPlaceholders,
+  Unless,
+} from './compiler-messages.ts'
+import { checkDeclaration, type EventDeclaration } from './declare-events.ts'
 import { createInputParser, type ParsedInput, type Schema } from './input-schemas.ts'
 import { type MachineLimits, resolveLimits } from './limits.ts'
 import type { DraftState, Machine, ReadonlyState, ReducerCommands, StateOf } from './machine.ts'
 import type { Immutable } from './mutability.ts'
 import type { AnyEffects, AnyTimers, Context } from './reducer-context.ts'
-import { type ReservedRejectionCode, resolveRejectionCodes } from './rejections.ts'
+import {
+  checkRejectionData,
+  type DeclaredData,
+  type ReservedRejectionCode,
+  resolveRejectionCodes,
+} from './rejections.ts'
 import { SettingsSchema } from './settings/schema.ts'
 import type { SettingsOf, WithSettings, WithSettingsCommand } from './settings/settings.ts'
-import type { CheckedVersion, MigratedState, MigrateRule, Reusable } from './successor.ts'
+import type { MigratedState, Reusable, VersionMistakes } from './successor.ts'
 import { checkVersions } from './versions.ts'
 
 /**
@@ -40,7 +53,8 @@ import { checkVersions } from './versions.ts'
  * const value = await replica.submit.add(5)
  * ```
  *
- * Give each input a type, as with `by: number`. All other types are inferred.
+ * Give each input a type, as with `by: number`. All other types are inferred. If the definition does not fit
+ * its `previous` version or the functions that it reuses, the compiler lists them in an error about `this`.
  *
  * @throws {QuorateError} `BadOption` if the definition is invalid
  */
@@ -59,7 +73,29 @@ export function defineMachine<
   Membership = unknown,
   Settings = unknown,
   OnSettings = unknown,
+  Data = unknown,
+  OptionNames extends string = never,
+  SeenReducers = unknown,
+  SeenTimers = unknown,
+  SeenEffects = unknown,
 >(
+  this: NoInfer<
+    Unless<
+      VersionMistakes<{
+        previous: Previous
+        optionNames: OptionNames
+        state: State
+        stateWithSettings: WithSettings<State, Settings>
+        event: Event
+        code: Code
+        rejectionData: DeclaredData<Data>
+        reducers: OrObserved<All, SeenReducers>
+        timers: OrObserved<Timers, SeenTimers>
+        effects: OrObserved<Effects, SeenEffects>
+        hooks: { onMembership: Membership; onSettings: OnSettings }
+      }>
+    >
+  >,
   definition: MachineDefinition<
     State,
     All,
@@ -74,34 +110,41 @@ export function defineMachine<
     Previous,
     Membership,
     Settings,
-    OnSettings
+    OnSettings,
+    Data
   > &
-    NoInfer<MigrateRule<Previous, State, Event>>,
+    ObservedNames<OptionNames> & {
+      readonly reducers: Observed<SeenReducers>
+      readonly timers?: Observed<SeenTimers>
+      readonly effects?: Observed<SeenEffects>
+    },
 ): DefinedMachine<
   State,
-  All,
-  Timers,
+  OrPlaceholders<All, Names, AnyFunction>,
+  OrPlaceholders<Timers, TimerNames, AnyFunction>,
   Inputs,
-  Effects,
+  OrPlaceholders<Effects, EffectNames, { done: AnyFunction }>,
   Event,
   Code,
   NoInfer<Previous>,
   Membership,
   NoInfer<Settings>,
-  OnSettings
+  OnSettings,
+  NoInfer<Data>
 > {
   if (typeof definition !== 'object' || definition === null) {
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   }
   failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
 
-  const { version: declaredVersion, previous, migrate, ...reusable } = definition
-  const version = declaredVersion as number
+  const { version, previous, migrate, ...reusable } = definition
   const { name, limits = {}, inputs = {}, timers = {}, effects = {} } = reusable
   checkVersions(name, version, previous)
-  checkEvents(definition.events)
+  checkDeclaration('events', definition.events, 'declareEvents')
 
   const rejections = resolveRejectionCodes(definition.rejections)
+  checkRejectionData(definition.rejectionData, rejections)
+
   const settings = definition.settings === undefined ? null : new SettingsSchema(definition.settings)
   const functions = buildFunctions(definition, rejections, settings)
   if (migrate !== undefined && previous === undefined) {
@@ -125,20 +168,10 @@ export function defineMachine<
     open: () => new ApplicationState(machine),
   }
 
-  return machine as DefinedMachine<
-    State,
-    All,
-    Timers,
-    Inputs,
-    Effects,
-    Event,
-    Code,
-    Previous,
-    Membership,
-    Settings,
-    OnSettings
-  >
+  return machine as never
 }
+
+type AnyFunction = (state: Anything, input?: Anything, outcome?: Anything) => Anything
 
 /** The result of `defineMachine`. */
 export interface DefinedMachine<
@@ -153,12 +186,14 @@ export interface DefinedMachine<
   Membership,
   Settings,
   OnSettings,
+  Data = unknown,
 > extends Machine<
     WithSettings<ReadonlyState<State>, Settings>,
     WithSettingsCommand<ReducerCommands<All, Inputs>, Settings>,
     EffectWork<Effects>,
     Immutable<Event>,
-    Code | ReservedRejectionCode
+    Code | ReservedRejectionCode,
+    DeclaredData<Data>
   > {
   readonly previous: Previous
 
@@ -174,6 +209,7 @@ export interface DefinedMachine<
     'name' | 'initial' | 'events' | 'limits'
   > &
     (string extends Code ? unknown : { readonly rejections: readonly Code[] }) &
+    (unknown extends Data ? unknown : { readonly rejectionData: Data }) &
     (unknown extends Settings ? unknown : { readonly settings: Settings }) &
     Reusable<unknown extends OnSettings ? unknown : { readonly onSettings: OnSettings }> &
     Reusable<unknown extends Membership ? unknown : { readonly onMembership: Membership }> & {
@@ -217,10 +253,11 @@ export type Reducer<
   Event = unknown,
   Code extends string = string,
   Settings = unknown,
+  Data = unknown,
 > = (
   state: WithSettings<DraftState<State>, Settings>,
   input: Input,
-  context: Context<Timers, Effects, Event, Code>,
+  context: Context<Timers, Effects, Event, Code, Data>,
 ) => unknown
 
 /**
@@ -245,28 +282,16 @@ export interface MachineDefinition<
   Membership = unknown,
   Settings = unknown,
   OnSettings = unknown,
+  Data = unknown,
 > {
   /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
 
   /**
    * A positive integer. Increment it whenever a change makes the same commands produce a different state or
-   * different results. The compiler reports an error on this property if the definition is incompatible with
-   * `previous`, or with the functions that it reuses.
+   * different results.
    */
-  readonly version: NoInfer<
-    CheckedVersion<
-      Previous,
-      WithSettings<State, Settings>,
-      All,
-      Timers,
-      Effects,
-      Event,
-      Code,
-      Membership,
-      OnSettings
-    >
-  >
+  readonly version: number
 
   /**
    * The previous version of the machine, unchanged. The group keeps running it until all voters support this
@@ -307,6 +332,14 @@ export interface MachineDefinition<
    * `CommandFailed`. Default: any code.
    */
   readonly rejections?: readonly Code[]
+
+  /**
+   * The type of `data` for some of the codes, each as a Standard Schema or `declareData<Type>()`. Only the
+   * compiler checks it, in `ctx.rejection` and after `isRejection`. Default: any value.
+   */
+  readonly rejectionData?: Data & {
+    readonly [Name in keyof Data]: Name extends Code ? EventDeclaration : never
+  }
 
   /**
    * The functions that timers run (see `context.schedule`). If one throws, its changes are undone, and each
@@ -364,7 +397,8 @@ export interface MachineDefinition<
       NoInfer<Effects>,
       NoInfer<Immutable<Event>>,
       NoInfer<Code>,
-      NoInfer<Settings>
+      NoInfer<Settings>,
+      NoInfer<DeclaredData<Data>>
     >
   }
 
@@ -427,6 +461,7 @@ const definitionNames = namesOf<MachineDefinition<unknown, unknown>>({
   initial: true,
   events: true,
   rejections: true,
+  rejectionData: true,
   timers: true,
   effects: true,
   inputs: true,

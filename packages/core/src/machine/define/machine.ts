@@ -18,6 +18,7 @@ export interface Machine<
   EffectTypes = unknown,
   Event = unknown,
   Code extends string = string,
+  RejectionData = unknown,
 > {
   readonly name: string
   readonly version: number
@@ -58,6 +59,7 @@ export interface Machine<
   readonly '~commands'?: CommandTypes
   readonly '~effects'?: EffectTypes
   readonly '~event'?: Event
+  readonly '~rejectionData'?: RejectionData
 }
 
 /** The type of `replica.state` for a machine: `StateOf<typeof counter>`. */

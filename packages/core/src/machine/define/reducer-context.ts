@@ -21,13 +21,14 @@ import type { Caller } from '../run/caller.ts'
  * The context can be destructured, as in `{ now, schedule }`, and is valid only until the reducer returns.
  *
  * A plain `Context` accepts any event and any code. To have them checked in a function outside of
- * `defineMachine`, name them: `Context<AnyTimers, AnyEffects, LeaseEvent, 'held'>`.
+ * `defineMachine`, name them: `Context<AnyTimers, AnyEffects, LeaseEvent, 'held', { held: { holder: string } }>`.
  */
 export interface Context<
   Timers = AnyTimers,
   Effects = AnyEffects,
   Event = unknown,
   Code extends string = string,
+  Data = unknown,
 > {
   /** Index of the log entry being applied, starting at 1. All commands in an entry share it. */
   readonly index: Index
@@ -177,11 +178,15 @@ export interface Context<
    * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
    * ```
    *
-   * @param message a human-readable explanation. Default: the code
-   * @param data details for the caller
+   * The message is a human-readable explanation, and defaults to the code. The data has details for the caller,
+   * and is required if the machine's `rejectionData` declares its type.
    */
-  rejection(code: Code, message?: string, data?: unknown): never
+  rejection<Given extends Code>(code: Given, ...details: RejectionDetails<Data, Given>): never
 }
+
+type RejectionDetails<Data, Code> = [Code] extends [keyof Data]
+  ? [message: string, data: Data[Code]]
+  : [message?: string, data?: unknown]
 
 /** When a timer fires: after a duration, when a lease expires, at a time of day, or on a cron schedule. */
 export type When =

@@ -7,6 +7,7 @@ import { MemoryNetwork } from '../../in-process/memory-network.ts'
 import { openReplica } from '../../replica/open/open-replica.ts'
 import { errorOf, same } from '../machine.test-support.ts'
 import { combine } from './combine.ts'
+import { declareData } from './declare-events.ts'
 import { defineMachine } from './define-machine.ts'
 import { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './rejections.ts'
 
@@ -109,6 +110,16 @@ test('a combined machine has the codes of all its parts', () => {
 test('rejections must be a list of codes', () => {
   for (const rejections of ['full', [''], [404], null] as never[]) {
     is(errorOf(() => defineMachine({ ...empty, name: 'bad', rejections })).code, 'BadOption')
+  }
+})
+
+test('rejectionData must declare a type for codes that rejections lists', () => {
+  const data = declareData<number>()
+  const define = (rejectionData: never) =>
+    defineMachine({ ...empty, name: 'bad', rejections: ['full'], rejectionData })
+
+  for (const rejectionData of [{ ful: data }, { 'memory-full': data }, { full: 5 }, data, null] as never[]) {
+    is(errorOf(() => define(rejectionData)).code, 'BadOption')
   }
 })
 

@@ -6,7 +6,9 @@ import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
 import { badOption, QuorateError, Rejection } from '../../errors.ts'
 import type { UserFunction } from '../run/machine-functions.ts'
+import { checkDeclaration, type EventDeclaration } from './declare-events.ts'
 import type { Machine } from './machine.ts'
+import type { Immutable } from './mutability.ts'
 
 const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as const
 
@@ -20,10 +22,29 @@ export function isReservedCode(code: string): boolean {
 /** A machine's declared and reserved rejection codes, or `string` if it does not declare any. */
 export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']>[number] : never
 
+/** Turns the option `rejectionData` into the type of each code's data. */
+export type DeclaredData<Declarations> = {
+  readonly [Code in keyof Declarations]: Declarations[Code] extends EventDeclaration<infer Data>
+    ? Immutable<Data>
+    : never
+}
+
+/** The type of `data` in a machine's rejections with this code. It is `unknown` unless the machine declares it. */
+export type RejectionDataOf<M, Code> = M extends { readonly '~rejectionData'?: infer Data }
+  ? Code extends keyof Data
+    ? Data[Code]
+    : unknown
+  : unknown
+
+/** One `Rejection` for each code, so that a check of `code` narrows `data`. */
+type RejectionOf<M, Code extends string> = Code extends unknown
+  ? Rejection<Code, RejectionDataOf<M, Code>>
+  : never
+
 /**
  * Returns whether `error` is a `Rejection` with the given code. Passing a code that the machine does not
  * declare is a compile error. If `code` is omitted, any of the machine's codes matches, and `error.code` is
- * narrowed to their union.
+ * narrowed to their union. `error.data` has the type that `rejectionData` declares.
  *
  * ```ts
  * try {
@@ -39,7 +60,7 @@ export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> =
   error: unknown,
   { rejections }: M,
   code?: Code,
-): error is Rejection<Code> {
+): error is RejectionOf<M, Code> {
   if (code !== undefined && rejections !== null) {
     failOnProblem('isRejection: ', unknownName([code], rejections, 'code '))
   }
@@ -59,6 +80,23 @@ export function resolveRejectionCodes(declared: unknown): readonly string[] | nu
 
   const codes = new Set<string>([...declared, ...reservedCodes])
   return Object.freeze([...codes])
+}
+
+export function checkRejectionData(declarations: unknown, codes: readonly string[] | null): void {
+  if (declarations === undefined) return
+
+  if (typeof declarations !== 'object' || declarations === null || '~standard' in declarations) {
+    badOption(
+      `rejectionData must be an object with a declaration for each code (got ${inspect(declarations)})`,
+    )
+  }
+
+  for (const [code, declaration] of Object.entries(declarations)) {
+    if (codes === null || !codes.includes(code) || isReservedCode(code)) {
+      badOption(`rejectionData has the code ${inspect(code)}, which the option rejections must list`)
+    }
+    checkDeclaration(`rejectionData.${code}`, declaration, 'declareData')
+  }
 }
 
 /** Wraps a reducer so that a rejection whose code is not in `codes` becomes a failure of the command. */

@@ -2,12 +2,13 @@
 // reuses functions that were written for the old state, and it inherits the timers and effects that are
 // pending at the switch. The types in this file verify that both still work with the new definition.
 //
-// Each `Broken…` type evaluates to a union of error messages, or to `never` if all is well. `CheckedVersion`
-// collects these messages and makes the compiler print them. Operands are often wrapped in a tuple, as in
-// `[A] extends [B]`, so that a union is compared as a whole rather than member by member.
+// `VersionMistakes` collects the results, which compiler-messages.ts makes the compiler print. Operands are
+// often wrapped in a tuple, as in `[A] extends [B]`, so that a union is compared as a whole rather than member
+// by member.
 
 import type { EffectWork } from '../effects/definitions.ts'
 import type { ReadonlyTable, Table } from '../tables/table.ts'
+import type { Concat, Join, Listed } from './compiler-messages.ts'
 import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './machine.ts'
 import type { Immutable } from './mutability.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './reducer-context.ts'
@@ -36,66 +37,81 @@ export type Reusable<Functions> = {
 type WithAnyContext<Args extends readonly unknown[]> = {
   [Index in keyof Args]: [Args[Index]] extends [never]
     ? never
-    : Args[Index] extends Context<AnyTimers, AnyEffects, infer Event, infer Code>
-      ? Context<AnyTimers, AnyEffects, Event, Code>
+    : Args[Index] extends Context<AnyTimers, AnyEffects, infer Event, infer Code, infer Data>
+      ? Context<AnyTimers, AnyEffects, Event, Code, Data>
       : Args[Index]
 }
 
-/**
- * The type of the `version` option, which is normally `number`. If a check fails, it is the error message as
- * a string literal type, so that the message appears in the first line of the compiler's error.
- */
-export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership, OnSettings> =
-  NumberOr<
-    | Summarize<
-        | FindingsIn<'reducers', All, State, Event, Code>
-        | FindingsIn<'timers', Timers, State, Event, string>
-        | FindingsIn<'effects', DoneFunctions<Effects>, State, Event, string>
-        | Findings<'onMembership', Membership, State, Event, string>
-        | Findings<'onSettings', OnSettings, State, Event, string>
-      >
-    | ([Previous] extends [Machine]
-        ? BrokenTimers<TimersOf<Previous>, Timers> | BrokenEffects<EffectsOf<Previous>, EffectWork<Effects>>
-        : never)
-  >
+/** The types of a definition, as far as the compiler has inferred them. */
+interface Version {
+  readonly previous: unknown
+  readonly optionNames: string
+  readonly state: unknown
+  readonly stateWithSettings: unknown
+  readonly event: unknown
+  readonly code: string
+  readonly rejectionData: unknown
+  readonly reducers: unknown
+  readonly timers: unknown
+  readonly effects: unknown
+  readonly hooks: { readonly onMembership: unknown; readonly onSettings: unknown }
+}
 
-type NumberOr<Message> = [Message] extends [never] ? number : Message
+/** One sentence for each kind of mistake, which lists all functions that have it. */
+export type VersionMistakes<V extends Version, Found extends Finding = FindingsOf<V>> = [
+  MissingMigrate<V>,
+  `Written for another type of ${Details<Found, 'state'>}, so rewrite them or use withoutFields: ${Functions<Found, 'state'>}`,
+  `Written for another type of events: ${Functions<Found, 'events'>}`,
+  `May reject with ${Details<Found, 'code'>}, which rejections lacks: ${Functions<Found, 'code'>}`,
+  `Written for another type of ${Details<Found, 'data'>}: ${Functions<Found, 'data'>}`,
+  `Must accept the input of the previous version, or get another name: ${Listed<'timers', BrokenTimers<TimersOf<V['previous']>, V['timers']>>}`,
+  `Must accept the input and keep the result of the previous version, or get another name: ${Listed<'effects', BrokenEffects<PreviousEffects<V['previous']>, EffectWork<V['effects']>>>}`,
+]
+
+/** A problem with one reused function. `Detail` is the field or the code that causes it. */
+interface Finding<Problem = string, Detail = string, Option = string, Name = string> {
+  readonly problem: Problem
+  readonly detail: Detail
+  readonly option: Option
+  readonly name: Name
+}
+
+type Details<Found extends Finding, Problem> = Join<Extract<Found, Finding<Problem>>['detail']>
+
+/** The reducers come last, because the compiler cuts off a message after 320 characters. */
+type Functions<Found extends Finding, Problem> = Concat<
+  [
+    Join<NamesIn<Found, Problem, 'hooks'>>,
+    Listed<'timers', NamesIn<Found, Problem, 'timers'>>,
+    Listed<'effects', NamesIn<Found, Problem, 'effects'>>,
+    Listed<'reducers', NamesIn<Found, Problem, 'reducers'>>,
+  ]
+>
+
+type NamesIn<Found extends Finding, Problem, Option> = Extract<
+  Found,
+  Finding<Problem, string, Option>
+>['name']
+
+type FindingsOf<V extends Version> =
+  | FindingsIn<'reducers', V['reducers'], V, V['code']>
+  | FindingsIn<'timers', V['timers'], V, string>
+  | FindingsIn<'effects', DoneFunctions<V['effects']>, V, string>
+  | FindingsIn<'hooks', V['hooks'], V, string>
 
 type DoneFunctions<Effects> = {
   [Name in keyof Effects]: Effects[Name] extends { readonly done: infer Done } ? Done : never
 }
 
-/** A problem with one reused function. */
-interface Finding<Problem = string, Name = string> {
-  readonly problem: Problem
-  readonly name: Name
-}
+type FindingsIn<Option, Entries, V extends Version, Code> = {
+  [Name in keyof Entries & string]: Located<Problems<Entries[Name], V, Code>, Option, Name>
+}[keyof Entries & string]
 
-/**
- * Turns findings into one message for each problem, which lists the functions that have it. A message for each
- * function would not do, because the compiler prints only the first few members of a union.
- */
-type Summarize<All extends Finding, Problem = All['problem']> = Problem extends string
-  ? `${Problem}: ${Join<Extract<All, Finding<Problem>>['name']>}`
+type Located<Found, Option, Name> = Found extends [infer Problem extends string, infer Detail extends string]
+  ? [Detail] extends [never]
+    ? never
+    : Finding<Problem, Detail, Option & string, Name & string>
   : never
-
-/** Joins the members of a union of strings with commas. */
-type Join<Names, Joined extends string = '', Last = LastOf<Names>> = [Names] extends [never]
-  ? Joined
-  : Join<Exclude<Names, Last>, Joined extends '' ? Last & string : `${Last & string}, ${Joined}`>
-
-/** Picks one member of a union. It turns the union into overloads, from which inference takes the last. */
-type LastOf<Union> = (Union extends unknown ? (overload: () => Union) => void : never) extends (
-  overloads: infer Overloads,
-) => void
-  ? Overloads extends () => infer Last
-    ? Last
-    : never
-  : never
-
-type FindingsIn<Option extends string, Functions, State, Event, Code> = {
-  [Name in keyof Functions & string]: Findings<`${Option}.${Name}`, Functions[Name], State, Event, Code>
-}[keyof Functions & string]
 
 /**
  * Reports a reused function that was written for a different state or context. Ordinary assignability is too
@@ -104,15 +120,11 @@ type FindingsIn<Option extends string, Functions, State, Event, Code> = {
  *
  * The state is always argument 0. The context is argument 2, or 3 in an effect's `done`.
  */
-type Findings<Name extends string, Fn, State, Event, Code> = Fn extends (...args: infer Args) => unknown
-  ? EachFinding<
-      | `Written for another type of state.${ChangedFields<Args[0], State> & string}, so rewrite them or use withoutFields`
-      | BrokenContext<Exclude<Args[2 | 3], undefined>, Event, Code>,
-      Name
-    >
+type Problems<Fn, V extends Version, Code> = Fn extends (...args: infer Args) => unknown
+  ?
+      | ['state', `state.${ChangedFields<Args[0], V['stateWithSettings']> & string}`]
+      | ContextProblems<Exclude<Args[2 | 3], undefined>, V, Code>
   : never
-
-type EachFinding<Problem, Name extends string> = Problem extends string ? Finding<Problem, Name> : never
 
 /** The names of the fields of `Old` that are missing from `State` or have an incompatible type there. */
 type ChangedFields<Old, State> = unknown extends State | Old
@@ -142,33 +154,42 @@ type IsReadonly<Fields, Name extends keyof Fields> = IsIdentical<
 /** The usual idiom for exact type equality. Unlike `extends`, it takes `readonly` into account. */
 type IsIdentical<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 
-/** Reports a context parameter that allows events or rejection codes that the new version lacks. */
-type BrokenContext<Parameter, Event, Code> =
-  Parameter extends Context<AnyTimers, AnyEffects, infer OldEvent, infer OldCode>
-    ? BrokenEvents<OldEvent, Event> | BrokenCodes<OldCode, Code>
+/** Reports a context parameter that allows events, rejection codes or data that the new version lacks. */
+type ContextProblems<Parameter, V extends Version, Code> =
+  Parameter extends Context<AnyTimers, AnyEffects, infer OldEvent, infer OldCode, infer OldData>
+    ?
+        | ['events', BrokenEvents<OldEvent, V['event']>]
+        | (string extends OldCode
+            ? never
+            :
+                | ['code', `'${Exclude<OldCode, Code>}'`]
+                | ['data', `rejectionData.${ChangedData<OldCode, OldData, V['rejectionData']>}`])
     : never
 
-type BrokenEvents<Old, New> = unknown extends Old
-  ? never
-  : [Old] extends [Immutable<New>]
+type BrokenEvents<Old, New> = unknown extends Old ? never : [Old] extends [Immutable<New>] ? never : 'events'
+
+/** The codes whose data has another type than before, or a type for the first time. */
+type ChangedData<Code, Old, New> = Code extends keyof New & string
+  ? [Code extends keyof Old ? Old[Code] : unknown] extends [New[Code]]
     ? never
-    : 'Written for another type of events'
+    : Code
+  : never
 
-type BrokenCodes<Old extends string, New> = string extends Old
-  ? never
-  : `May reject with '${Exclude<Old, New>}', which rejections lacks`
-
-/**
- * Makes `migrate` mandatory unless the old state and events are valid for the new version, whose readers
- * would otherwise see them unconverted.
- */
-export type MigrateRule<Previous, State, Event> = [Previous] extends [Machine]
-  ? [StateOf<Previous>, EventOf<Previous>] extends [ReadonlyState<State>, Immutable<Event>]
-    ? unknown
-    : { readonly migrate: unknown }
-  : unknown
+/** Unless the old state and events are valid for the new version, its readers would see them unconverted. */
+type MissingMigrate<V extends Version> = [V['previous']] extends [Machine]
+  ? [StateOf<V['previous']>, EventOf<V['previous']>] extends [
+      ReadonlyState<V['state']>,
+      Immutable<V['event']>,
+    ]
+    ? never
+    : 'migrate' extends V['optionNames']
+      ? never
+      : 'The type of the state or the events has changed, so add migrate'
+  : never
 
 type TimersOf<M> = M extends { readonly definition: { readonly timers: infer Timers } } ? Timers : unknown
+
+type PreviousEffects<M> = [M] extends [Machine] ? EffectsOf<M> : unknown
 
 type TimerInput<Timer> = Timer extends (...args: infer Args) => unknown ? InputOf<Args> : never
 
@@ -177,9 +198,12 @@ type Accepts<New, Old> = New extends readonly [] ? true : [Old] extends [New] ? 
 
 /** Reports timers whose new function does not accept the input with which the old version scheduled them. */
 type BrokenTimers<Old, New> = {
-  [Name in keyof Old & keyof New & string]: Accepts<TimerInput<New[Name]>, TimerInput<Old[Name]>> extends true
-    ? never
-    : `timers.${Name} must accept the input of the previous version, or get another name`
+  [Name in keyof Old & keyof New & string]: false extends Accepts<
+    TimerInput<New[Name]>,
+    TimerInput<Old[Name]>
+  >
+    ? Name
+    : never
 }[keyof Old & keyof New & string]
 
 /**
@@ -187,12 +211,14 @@ type BrokenTimers<Old, New> = {
  * for both versions, so it must accept the old input, and the old `done` must accept its result.
  */
 type BrokenEffects<Old, New> = {
-  [Name in keyof Old & keyof New & string]: [Old[Name], New[Name]] extends [
-    (...input: infer OldInput) => infer OldResult,
-    (...input: infer NewInput) => infer NewResult,
-  ]
-    ? [Accepts<NewInput, OldInput>, NewResult] extends [true, OldResult]
-      ? never
-      : `effects.${Name} must accept the input and keep the result of the previous version, or get another name`
-    : never
+  [Name in keyof Old & keyof New & string]: [New[Name]] extends [never]
+    ? never
+    : [Old[Name], New[Name]] extends [
+          (...input: infer OldInput) => infer OldResult,
+          (...input: infer NewInput) => infer NewResult,
+        ]
+      ? [Accepts<NewInput, OldInput>, NewResult] extends [true, OldResult]
+        ? never
+        : Name
+      : never
 }[keyof Old & keyof New & string]

@@ -54,6 +54,19 @@ test('a reused function that touches a hidden field fails, and changes nothing',
   assert.equal([replica.state.title, replica.state.notes.size], ['', 0])
 })
 
+test('a reused effect keeps its rules, and its done cannot use a hidden field', () => {
+  const original = {
+    timeoutMs: 5,
+    done: (state: { notes: number; title: string }, key: 'notes' | 'title') => state[key],
+  }
+
+  const { reused } = withoutFields(['notes'], { reused: original })
+  const state = { notes: 1, title: 'Plans' }
+
+  assert.equal([reused.timeoutMs, reused.done(state, 'title')], [5, 'Plans'])
+  assert.throws(() => reused.done(state, 'notes'), /'reused' uses state.notes/)
+})
+
 test('withoutFields rejects a misspelt function', () => {
   assert.throws(() => withoutFields(['notes'], { rename: undefined as never }), /'rename' must be a function/)
 })

@@ -7,15 +7,23 @@ import { badOption } from '../../errors.ts'
 
 type AnyFunction = (state: never, ...rest: never[]) => unknown
 
-/** The same functions with the same properties, whose state lacks the fields `Field`. */
-export type WithoutFields<Functions, Field extends string> = {
-  readonly [Name in keyof Functions]: Functions[Name] extends (
-    state: infer State,
-    ...rest: infer Rest
-  ) => infer Result
-    ? WithPropertiesOf<Functions[Name], (state: Omit<State, Field>, ...rest: Rest) => Result>
-    : never
+/** The same entries, whose functions take a state without the fields `Field`. */
+export type WithoutFields<Entries, Field extends string> = {
+  readonly [Name in keyof Entries]: Entries[Name] extends { readonly done: AnyFunction }
+    ? EffectWithout<Entries[Name], Field>
+    : FunctionWithout<Entries[Name], Field>
 }
+
+type EffectWithout<Effect, Field extends string> = {
+  readonly [Name in keyof Effect]: Name extends 'done' ? FunctionWithout<Effect[Name], Field> : Effect[Name]
+}
+
+type FunctionWithout<Entry, Field extends string> = Entry extends (
+  state: infer State,
+  ...rest: infer Rest
+) => infer Result
+  ? WithPropertiesOf<Entry, (state: Omit<State, Field>, ...rest: Rest) => Result>
+  : Entry
 
 type WithPropertiesOf<Original, Wrapper> = [keyof Original] extends [never]
   ? Wrapper
@@ -30,33 +38,42 @@ type WithPropertiesOf<Original, Wrapper> = [keyof Original] extends [never]
  * defineMachine({ ..., reducers: { ...withoutFields(['pools'], { renew, release }), createPool } })
  * ```
  *
- * If one of the functions touches such a field after all, it throws, and its changes are undone. A service's
- * queries and watches keep their schemas and their access rules.
+ * It takes a machine's `reducers`, `timers` or `effects`, or a service's `queries` or `watches`, which keep their
+ * schemas and their access rules. If one of the functions touches such a field after all, it throws, and its
+ * changes are undone. An operation in the long form is returned unchanged, so the compiler still checks it.
  *
- * @throws {QuorateError} `BadOption` if `fields` is not an array, or `functions` contains anything but functions
+ * @throws {QuorateError} `BadOption` if `fields` is not an array, or an entry is none of the above
  */
-export function withoutFields<
-  const Field extends string,
-  Functions extends Record<keyof Functions, AnyFunction>,
->(fields: readonly Field[], functions: Functions): NoInfer<WithoutFields<Functions, Field>> {
+export function withoutFields<const Field extends string, Entries extends Record<keyof Entries, object>>(
+  fields: readonly Field[],
+  entries: Entries,
+): NoInfer<WithoutFields<Entries, Field>> {
   if (!Array.isArray(fields)) {
     badOption(`withoutFields: fields must be an array, such as ['pools'] (got ${inspect(fields)})`)
   }
 
-  const wrappers = Object.entries(functions).map(([name, original]) => {
-    if (typeof original !== 'function') {
-      badOption(`withoutFields: '${name}' must be a function (got ${inspect(original)})`)
-    }
+  const wrapped = Object.entries(entries).map(([name, entry]) => [name, wrapEntry(name, entry, fields)])
+  return Object.fromEntries(wrapped)
+}
 
-    const traps = createTraps(name, fields)
+function wrapEntry(name: string, entry: unknown, fields: readonly string[]): unknown {
+  if (typeof entry === 'function') return wrapFunction(name, entry as AnyFunction, fields)
 
-    // Unlike a new function, a proxy keeps `length` and the properties, such as the access rule of a query.
-    const wrapper = new Proxy(original, {
-      apply: (_target, _this, [state, ...rest]) => original(new Proxy(state, traps), ...rest),
-    })
-    return [name, wrapper]
+  const { done, kind } = Object(entry) as { readonly done?: AnyFunction; readonly kind?: string }
+  if (typeof done === 'function') return { ...(entry as object), done: wrapFunction(name, done, fields) }
+  if (kind !== undefined) return entry
+
+  return badOption(`withoutFields: '${name}' must be a function or an effect (got ${inspect(entry)})`)
+}
+
+function wrapFunction(name: string, original: AnyFunction, fields: readonly string[]): AnyFunction {
+  const traps = createTraps(name, fields)
+
+  // Unlike a new function, a proxy keeps `length` and the properties, such as the access rule of a query.
+  return new Proxy(original, {
+    apply: (_target, self, [state, ...rest]) =>
+      Reflect.apply(original, self, [new Proxy(state, traps), ...rest]),
   })
-  return Object.fromEntries(wrappers)
 }
 
 function createTraps(functionName: string, fields: readonly PropertyKey[]): ProxyHandler<object> {

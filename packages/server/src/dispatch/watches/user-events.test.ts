@@ -94,7 +94,12 @@ test('userEvents needs a role that users have, and each version needs its own', 
     reducers: {},
   })
 
-  const inherited = { ...selective.definition, machine: next, previous: selective }
+  const inherited = {
+    ...selective.definition,
+    machine: next,
+    previous: selective,
+    breaks: ['events'] as const,
+  }
   throws(() => defineService(inherited), /no version inherits/)
 
   defineService({ ...inherited, userEvents: () => false })

@@ -1,0 +1,140 @@
+// Compile-time checks for a version of a service that succeeds a `previous` one. They answer two questions: do the
+// entries that it reuses still fit its machine, and can the clients of the previous version still call it?
+//
+// The compiler sees only types, and only one version back. `@quorate/core`'s compiler-messages.ts explains how the
+// results become one error.
+
+import type { ServiceTypes, TypedService } from '@quorate/client'
+import type { Immutable, StateOf } from '@quorate/core'
+import type { Concat, Listed } from '@quorate/core/internal'
+import type { Kind, MachineShape } from './operation.ts'
+
+/** The types of a definition, as far as the compiler has inferred them. */
+interface Version extends Record<Kind, unknown> {
+  readonly machine: unknown
+  readonly setup: unknown
+  readonly previous: unknown
+  readonly breaks: string
+
+  /** The types that clients see. They lack the entries that the compiler has not inferred yet. */
+  readonly types: ServiceTypes
+}
+
+/** A value of the option `breaks`, such as `watches.flags`. */
+export type Breakable = `${Kind | 'rejectionData'}.${string}` | 'events'
+
+/** One sentence for each kind of mistake, which lists all entries that have it. */
+export type VersionMistakes<V extends Version, Old extends ServiceTypes = TypesOf<V['previous']>> = [
+  `Written for another type of state, so rewrite them or use withoutFields: ${Concat<
+    [
+      Listed<'queries', StaleFunctions<V['queries'], V['machine']>>,
+      Listed<'watches', StaleFunctions<V['watches'], V['machine']>>,
+    ]
+  >}`,
+  `Written for another machine, so rewrite them: ${Concat<
+    [
+      StaleSetup<V['setup'], V['machine']>,
+      Listed<'commands', StaleObjects<V['commands'], V['machine']>>,
+      Listed<'queries', StaleObjects<V['queries'], V['machine']>>,
+      Listed<'watches', StaleObjects<V['watches'], V['machine']>>,
+    ]
+  >}`,
+  [Old] extends [never]
+    ? never
+    : `Would break the clients of the previous version, so keep the old types and give the new ones a new name, or list them in breaks: ${Concat<
+        [
+          Exclude<BrokenEvents<Old['event'], V['types']['event']>, V['breaks']>,
+          ListBroken<
+            'rejectionData',
+            BrokenData<Old['rejectionData'], V['types']['rejectionData']>,
+            V['breaks']
+          >,
+          ListBroken<'commands', BrokenCalls<Old['commands'], V['types']['commands']>, V['breaks']>,
+          ListBroken<'queries', BrokenCalls<Old['queries'], V['types']['queries']>, V['breaks']>,
+          ListBroken<'watches', BrokenCalls<Old['watches'], V['types']['watches']>, V['breaks']>,
+        ]
+      >}`,
+]
+
+type TypesOf<Previous> = [Previous] extends [{ readonly definition: object } & TypedService<infer Types>]
+  ? Types
+  : never
+
+// Entries that were written for another machine
+
+/** Whether a function that takes `Parameter` cannot be called with `Argument`. */
+type Rejects<Parameter, Argument> = [Argument] extends [Parameter] ? false : true
+
+/** The names of the short forms that cannot read the machine's state. */
+type StaleFunctions<Entries, M> = NamesWhere<{
+  [Name in keyof Entries]: Entries[Name] extends (state: infer State, ...rest: never[]) => unknown
+    ? Rejects<State, StateOf<M>>
+    : false
+}>
+
+/** The names of the long forms, and of the commands with `retry`, that do not fit the machine. */
+type StaleObjects<Entries, M> = NamesWhere<{
+  [Name in keyof Entries]: Entries[Name] extends {
+    readonly kind: Kind
+    readonly types?: { readonly machine: (shape: infer Shape) => void }
+  }
+    ? Rejects<Shape, MachineShape<M>>
+    : Entries[Name] extends { readonly retry: { when(state: infer State, ...rest: never[]): unknown } }
+      ? Rejects<State, StateOf<M>>
+      : false
+}>
+
+type StaleSetup<Setup, M> = Setup extends (node: infer Node extends { readonly state: unknown }) => unknown
+  ? [StateOf<M>] extends [Node['state']]
+    ? never
+    : 'setup'
+  : never
+
+// Changes that old clients would notice
+
+type ListBroken<Option extends string, Names, Breaks> = Listed<
+  Option,
+  Names extends string ? (`${Option}.${Names}` extends Breaks ? never : Names) : never
+>
+
+/** Whether a client that expects a value of the type `Old` can use one of the type `New`. */
+type CanUse<Old, New> = [WithoutVoid<Old>] extends [undefined]
+  ? true
+  : [Immutable<New>] extends [Immutable<Old>]
+    ? true
+    : false
+
+/** The names of the operations that no longer accept their old inputs, or return something else. */
+type BrokenCalls<Old, New> = NamesWhere<{
+  [Name in keyof Old & keyof New]: [Old[Name], New[Name]] extends [
+    (...input: infer OldInput) => infer OldResult,
+    (...input: infer NewInput) => infer NewResult,
+  ]
+    ? [Accepts<FirstOf<NewInput>, FirstOf<OldInput>>, CanUse<OldResult, NewResult>] extends [true, true]
+      ? false
+      : true
+    : false
+}>
+
+type FirstOf<Args extends readonly unknown[]> = Args extends readonly [] ? undefined : WithoutVoid<Args[0]>
+
+/** `z.void()` has the type `void`, which is not assignable to `undefined`. */
+type WithoutVoid<Input> = Input extends void ? undefined : Input
+
+/** A field that is gone is assignable, but the new schema would reject it or silently drop it. */
+type Accepts<New, Old> = unknown extends New
+  ? true
+  : [Old, FieldsOf<Old>] extends [New, FieldsOf<New>]
+    ? true
+    : false
+
+type FieldsOf<Input> = Input extends readonly unknown[] ? never : Input extends object ? keyof Input : never
+
+/** A service whose events nobody may follow has the event type `never`. */
+type BrokenEvents<Old, New> = [Old] extends [never] ? never : CanUse<Old, New> extends true ? never : 'events'
+
+type BrokenData<Old, New> = NamesWhere<{
+  [Code in keyof Old & keyof New]: CanUse<Old[Code], New[Code]> extends true ? false : true
+}>
+
+type NamesWhere<Flags> = { [Name in keyof Flags]: true extends Flags[Name] ? Name : never }[keyof Flags]
