@@ -740,6 +740,8 @@ export interface EffectInfo {
   readonly attempt: number
   /** Node that performs it; `null` while it waits. */
   readonly node: number | null
+  /** Milliseconds since 1970; `null` if it started before protocol version 3. */
+  readonly startedMs: number | null
   /** Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs it. */
   readonly dueMs: number | null
   /** Reason for the most recent failed attempt; `null` if there was none. */

@@ -6,6 +6,7 @@ import { Attempt, type EffectAttempt, type EffectHandler } from './attempt.ts'
 
 function startAttempt(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
   return new Attempt({
+    keyPrefix: '',
     effect: {
       key: 'a',
       name: 'run',

@@ -46,9 +46,12 @@ function findSpans(
   const spans: Span[] = []
 
   for (let column = length; column >= 0; ) {
-    const { generatedLine, generatedColumn, originalSource, originalLine } = map.findEntry(lineIndex, column)
+    const entry = map.findEntry(lineIndex, column)
+    if (!('generatedLine' in entry) || entry.generatedLine !== lineIndex) break
+
+    const { generatedColumn, originalSource, originalLine } = entry
     const file = fileIndexes.get(originalSource)
-    if (generatedLine !== lineIndex || file === undefined) break
+    if (file === undefined) break
 
     const line = originalLine + 1
     if (spans.at(-1)?.[2] === line) spans.pop()
