@@ -58,6 +58,18 @@ test('the open tab shows the old data of an isolated node once that node is chos
   await value.getByText('red').waitFor()
 })
 
+test('the log drops the entries that a newly chosen node does not have', async (context) => {
+  await isolateNode3(context)
+  await putKey(context.group.node(1).replica.part('store'), 'missed', '1')
+  const page = await context.show('log')
+  const missed = page.getByRole('option', { name: 'put missed' })
+  await missed.waitFor()
+
+  await findSelector(page).selectOption('3')
+
+  await missed.waitFor({ state: 'detached' })
+})
+
 test("an isolated node's own address shows that node", async (context) => {
   await isolateNode3(context)
 

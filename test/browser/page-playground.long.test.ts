@@ -1,5 +1,6 @@
 // Tests what the page of `npm start` shows and advises while nodes are isolated, down or wiped.
 
+import { spawn } from 'node:child_process'
 import type { Page } from 'playwright-core'
 import { is, match, not } from 'uvu/assert'
 import { type BrowserSuiteContext, browserSuite, openTab } from './page.test-support.ts'
@@ -9,6 +10,7 @@ import {
   startPlayground,
   waitForAgreement,
   waitForCondition,
+  waitForPlayground,
 } from './playground.test-support.ts'
 
 const { suite, test } = browserSuite('the playground')
@@ -114,6 +116,22 @@ playgroundTest('the CMAP form says why a value has no effect', async (page) => {
     .waitFor()
   await set('3', '700000')
   await form.getByText('Node 3 has no majority').waitFor()
+})
+
+test("the playground of a user's service sends that service's commands to one node", async ({ open }) => {
+  const args = [...process.execArgv, 'examples/ipam/main.ts', '--dev', '--port', '0']
+  await using playground = await waitForPlayground(spawn(process.execPath, args))
+  const page = await open(playground.address)
+  await waitForAgreement(page)
+  await press(page, 3, 'Isolate')
+
+  await press(page, 3, 'Send a command')
+  await page.getByLabel('Parts of the service').getByRole('link', { name: 'allocate' }).click()
+  await page.getByLabel('pool', { exact: true }).fill('lab')
+  await page.getByLabel('owner', { exact: true }).fill('ann')
+  await page.getByRole('button', { name: 'Submit' }).click()
+
+  await page.locator('main').getByText('This node has no majority').waitFor()
 })
 
 suite.run()

@@ -1,5 +1,6 @@
-// Runs `npm start` as a child process, and operates its page.
+// Runs a playground, such as that of `npm start`, as a child process, and operates its page.
 
+import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Locator, Page } from 'playwright-core'
@@ -10,8 +11,12 @@ export interface RunningPlayground extends AsyncDisposable {
   readonly address: string
 }
 
-export async function startPlayground(...options: string[]): Promise<RunningPlayground> {
-  const child = start('--port', '0', ...options)
+/** Runs `npm start` with these options. */
+export function startPlayground(...options: string[]): Promise<RunningPlayground> {
+  return waitForPlayground(start('--port', '0', ...options))
+}
+
+export async function waitForPlayground(child: ChildProcessWithoutNullStreams): Promise<RunningPlayground> {
   const exited = once(child, 'exit')
   child.stderr.pipe(process.stderr)
 
