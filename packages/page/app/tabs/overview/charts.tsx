@@ -16,7 +16,15 @@ import {
   secondMs,
 } from '../../shared/format.ts'
 import { scheme } from '../../shared/theme.ts'
-import { type ChartSample, findLoneValues, listLineValues, markMissingSamples } from './gaps.ts'
+import {
+  type ChartSample,
+  dropFailures,
+  findCurrentValue,
+  findLoneValues,
+  listLineValues,
+  markMissingSamples,
+  type ReadValue,
+} from './gaps.ts'
 
 const historyMs = 10 * minuteMs
 
@@ -28,7 +36,7 @@ const headroomFactor = 1.1
 
 export function Charts(): JSX.Element {
   const measured = useSamples()
-  const samples = useMemo(() => markMissingSamples(measured), [measured])
+  const samples = useMemo(() => markMissingSamples(dropFailures(measured)), [measured])
 
   return (
     <>
@@ -72,14 +80,11 @@ function toSample(groupStatus: Status): Sample | null {
   const report = groupStatus.nodes.find(({ node }) => node === groupStatus.node)
   if (report === undefined) return null
 
-  // A report repeats the last latency for some seconds, which would hide the start of an outage.
-  const latencyMs = groupStatus.quorum ? report.latencyMs : null
-
   return {
     timeMs: groupStatus.timeMs,
     commitsPerSecond: report.commitsPerSecond,
-    p50: latencyMs?.p50 ?? null,
-    p99: latencyMs?.p99 ?? null,
+    p50: report.latencyMs?.p50 ?? null,
+    p99: report.latencyMs?.p99 ?? null,
   }
 }
 
@@ -100,7 +105,7 @@ interface Line {
   /** The CSS custom property for the area below the line, if that is filled. */
   readonly fill?: string
 
-  read(sample: ChartSample): number | null
+  readonly read: ReadValue
 }
 
 interface ChartProps {
@@ -150,9 +155,9 @@ function Chart(props: ChartProps): JSX.Element {
   const { title, samples, lines, format } = props
   const { container, hoveredIndex } = usePlot(props)
 
-  const sample = hoveredIndex === null ? samples.at(-1) : samples[hoveredIndex]
+  const sample = hoveredIndex === null ? undefined : samples[hoveredIndex]
   const values = lines.map(({ label, color, read }) => {
-    const value = sample === undefined ? null : read(sample)
+    const value = sample === undefined ? findCurrentValue(samples, read) : read(sample)
     return { label, color, text: value === null ? '–' : format(value) }
   })
 
@@ -160,7 +165,7 @@ function Chart(props: ChartProps): JSX.Element {
     <section class="panel chart">
       <header>
         <h2>{title}</h2>
-        {hoveredIndex !== null && sample && <time class="hint">{formatClock(sample.timeMs)}</time>}
+        {sample && <time class="hint">{formatClock(sample.timeMs)}</time>}
         {values.map(({ label, color, text }) => (
           <span key={label} class="legend" style={{ '--color': `var(${color})` }}>
             {label} <b>{text}</b>

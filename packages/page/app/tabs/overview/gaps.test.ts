@@ -1,7 +1,7 @@
 import type { Sample } from '@quorate/client'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
-import { findLoneValues, listLineValues, markMissingSamples } from './gaps.ts'
+import { equal, is } from 'uvu/assert'
+import { dropFailures, findCurrentValue, findLoneValues, listLineValues, markMissingSamples } from './gaps.ts'
 
 const createSample = (p50: number | null, second: number): Sample => ({
   timeMs: second * 1_000,
@@ -27,6 +27,16 @@ test('a line is interrupted where the page received no samples', () => {
     listLineValues(samples, ({ commitsPerSecond }) => commitsPerSecond),
     [1, 1, null, 1],
   )
+})
+
+test('commands that time out during an outage draw no line, and are not the current latency', () => {
+  const timeouts = [1, 3, 6].map((second) => ({ ...createSample(2_000, second), commitsPerSecond: 0 }))
+  const samples = dropFailures([createSample(1, 0), ...timeouts])
+  const read = ({ p50 }: Pick<Sample, 'p50'>): number | null => p50
+
+  equal(listLineValues(samples, read), [1, null, null, null])
+  is(findCurrentValue(samples.slice(0, 2), read), 1)
+  is(findCurrentValue(samples, read), null)
 })
 
 test.run()

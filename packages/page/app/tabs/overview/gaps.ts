@@ -3,7 +3,27 @@
 
 import type { Sample } from '@quorate/client'
 
+export interface ChartSample extends Omit<Sample, 'commitsPerSecond'> {
+  readonly commitsPerSecond: number | null
+}
+
+export type ReadValue = (sample: ChartSample) => number | null
+
 const bridgedGapMsMax = 5_000
+
+/** Drops the latencies of the seconds without a commit, which are those of commands that failed. */
+export function dropFailures(samples: readonly Sample[]): Sample[] {
+  return samples.map((sample) => (sample.commitsPerSecond > 0 ? sample : { ...sample, p50: null, p99: null }))
+}
+
+/** Returns the newest value, unless a gap has started since. */
+export function findCurrentValue(samples: readonly ChartSample[], read: ReadValue): number | null {
+  const newestMs = samples.at(-1)?.timeMs ?? 0
+  const measured = samples.findLast((sample) => read(sample) !== null)
+
+  const isCurrent = measured !== undefined && newestMs - measured.timeMs <= bridgedGapMsMax
+  return isCurrent ? read(measured) : null
+}
 
 /** Inserts a sample without values wherever samples are missing, as while no node responded. */
 export function markMissingSamples(samples: readonly Sample[]): ChartSample[] {
@@ -16,14 +36,10 @@ export function markMissingSamples(samples: readonly Sample[]): ChartSample[] {
   })
 }
 
-export interface ChartSample extends Omit<Sample, 'commitsPerSecond'> {
-  readonly commitsPerSecond: number | null
-}
-
 /** Returns a line's values for uPlot, which bridges `undefined` and leaves a gap at `null`. */
 export function listLineValues(
   samples: readonly ChartSample[],
-  read: (sample: ChartSample) => number | null,
+  read: ReadValue,
 ): (number | null | undefined)[] {
   const values: (number | null | undefined)[] = samples.map(read)
   let previous: { readonly index: number; readonly timeMs: number } | undefined
