@@ -99,4 +99,20 @@ test('the page says that the chosen node is down, and offers the others', async 
   }
 })
 
+test("if another node responds at the chosen address, the page uses the node's own URL", async ({
+  group,
+  show,
+}) => {
+  const page = await show('events')
+
+  // This is what the page stores behind a load balancer that has since moved from node 2 to node 1.
+  const homeUrl = `${group.url(1)}/`
+  const choice = JSON.stringify({ node: 2, url: homeUrl })
+  await page.evaluate(`sessionStorage.setItem('quorate-node ${homeUrl}', '${choice}')`)
+  await page.reload()
+
+  await page.getByRole('heading', { name: 'Since node 2 started' }).waitFor()
+  await findChoice(page).getByText('only node 2').waitFor()
+})
+
 suite.run()
