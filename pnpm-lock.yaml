@@ -5,6 +5,23 @@ settings:
   excludeLinksFromLockfile: false
 
 overrides:
+  '@quorate/client': workspace:*
+  '@quorate/cmap-config': workspace:*
+  '@quorate/core': workspace:*
+  '@quorate/corosync-ffi': workspace:*
+  '@quorate/cpg-transport': workspace:*
+  '@quorate/jobs': workspace:*
+  '@quorate/lease': workspace:*
+  '@quorate/locks': workspace:*
+  '@quorate/page': workspace:*
+  '@quorate/privileged': workspace:*
+  '@quorate/server': workspace:*
+  '@quorate/storage': workspace:*
+  '@quorate/store': workspace:*
+  '@quorate/test-support': workspace:*
+  '@quorate/testkit': workspace:*
+  '@quorate/util': workspace:*
+  quorate: workspace:*
   openapi-typescript>typescript@^5.x: '-'
 
 packageExtensionsChecksum: sha256-cIWUUMK5v06GkYxp/vG4a4Dn30pXt90eNMagjReRC9g=
@@ -12,19 +29,22 @@ packageExtensionsChecksum: sha256-cIWUUMK5v06GkYxp/vG4a4Dn30pXt90eNMagjReRC9g=
 importers:
 
   .:
-    devDependencies:
-      '@arethetypeswrong/cli':
-        specifier: 0.18.5
-        version: 0.18.5
-      '@biomejs/biome':
-        specifier: 2.6.8
-        version: 2.6.8
-      '@grpc/grpc-js':
-        specifier: 1.14.7
-        version: 1.14.7
-      '@hono/node-server':
-        specifier: 1.19.20
-        version: 1.19.20(hono@4.13.28)
+    dependencies:
+      '@commander-js/extra-typings':
+        specifier: 14.0.0
+        version: 14.0.0(commander@14.0.3)
+      '@fastify/cors':
+        specifier: 11.4.3
+        version: 11.4.3
+      '@fastify/swagger':
+        specifier: 9.9.3
+        version: 9.9.3(supports-color@10.2.2)
+      '@peculiar/asn1-schema':
+        specifier: ^3.1.1
+        version: 3.1.1(asn1js@4.1.0)
+      '@peculiar/x509':
+        specifier: 3.1.0
+        version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
       '@quorate/client':
         specifier: workspace:*
         version: link:packages/client
@@ -64,15 +84,124 @@ importers:
       '@quorate/store':
         specifier: workspace:*
         version: link:services/store
-      '@quorate/test-support':
-        specifier: workspace:*
-        version: link:test/support
       '@quorate/testkit':
         specifier: workspace:*
         version: link:packages/testkit
       '@quorate/util':
         specifier: workspace:*
         version: link:packages/util
+      '@standard-schema/spec':
+        specifier: 1.1.0
+        version: 1.1.0
+      asn1js:
+        specifier: ^4.1.0
+        version: 4.1.0
+      commander:
+        specifier: 14.0.3
+        version: 14.0.3
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
+      diff:
+        specifier: 9.0.0
+        version: 9.0.0
+      eventsource-parser:
+        specifier: 3.1.1
+        version: 3.1.1
+      fastify:
+        specifier: 5.12.8
+        version: 5.12.8
+      fastify-type-provider-zod:
+        specifier: 7.0.0
+        version: 7.0.0(@fastify/swagger@9.9.3(supports-color@10.2.2))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7)
+      immer:
+        specifier: 11.2.10
+        version: 11.2.10
+      koffi:
+        specifier: 3.3.4
+        version: 3.3.4
+      leven:
+        specifier: 4.1.0
+        version: 4.1.0
+      light-my-request:
+        specifier: 6.6.0
+        version: 6.6.0
+      msgpackr:
+        specifier: 2.1.3
+        version: 2.1.3
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      pino-pretty:
+        specifier: 13.0.0
+        version: 13.0.0
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      protobufjs:
+        specifier: 7.6.6
+        version: 7.6.6
+      quorate:
+        specifier: workspace:*
+        version: link:services/quorate
+      reflect-metadata:
+        specifier: 0.2.2
+        version: 0.2.2
+      secure-json-parse:
+        specifier: 4.1.1
+        version: 4.1.1
+      sorted-btree:
+        specifier: 2.1.0
+        version: 2.1.0
+      tsx:
+        specifier: 4.23.15
+        version: 4.23.15
+      ws:
+        specifier: 8.23.4
+        version: 8.23.4
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+    devDependencies:
+      '@arethetypeswrong/cli':
+        specifier: 0.18.5
+        version: 0.18.5
+      '@biomejs/biome':
+        specifier: 2.6.8
+        version: 2.6.8
+      '@codemirror/commands':
+        specifier: 6.11.2
+        version: 6.11.2
+      '@codemirror/lang-json':
+        specifier: 6.0.2
+        version: 6.0.2
+      '@codemirror/language':
+        specifier: 6.13.1
+        version: 6.13.1
+      '@codemirror/lint':
+        specifier: 6.9.8
+        version: 6.9.8
+      '@codemirror/state':
+        specifier: 6.7.6
+        version: 6.7.6
+      '@codemirror/view':
+        specifier: 6.44.3
+        version: 6.44.3
+      '@grpc/grpc-js':
+        specifier: 1.14.7
+        version: 1.14.7
+      '@hono/node-server':
+        specifier: 1.19.20
+        version: 1.19.20(hono@4.13.28)
+      '@lezer/highlight':
+        specifier: 1.2.5
+        version: 1.2.5
+      '@preact/signals':
+        specifier: 2.11.4
+        version: 2.11.4(preact@11.3.0)
+      '@quorate/test-support':
+        specifier: workspace:*
+        version: link:test/support
       '@types/node':
         specifier: 20.19.43
         version: 20.19.43
@@ -91,12 +220,18 @@ importers:
       '@vue/reactivity':
         specifier: 3.5.48
         version: 3.5.48
+      anser:
+        specifier: 2.4.0
+        version: 2.4.0
       c8:
         specifier: 12.0.0
         version: 12.0.0
       cockatiel:
         specifier: 3.2.1
         version: 3.2.1
+      cronstrue:
+        specifier: 3.66.0
+        version: 3.66.0
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
@@ -121,27 +256,24 @@ importers:
       playwright-core:
         specifier: 1.66.1
         version: 1.66.1
-      protobufjs:
-        specifier: 7.6.6
-        version: 7.6.6
+      preact:
+        specifier: 11.3.0
+        version: 11.3.0
       publint:
         specifier: 0.3.25
         version: 0.3.25
-      quorate:
-        specifier: workspace:*
-        version: link:services/quorate
       react:
         specifier: 19.3.1
         version: 19.3.1
       react-dom:
         specifier: 19.3.1
         version: 19.3.1(react@19.3.1)
-      tsx:
-        specifier: 4.23.15
-        version: 4.23.15
       typescript:
         specifier: 7.0.2
         version: 7.0.2
+      uplot:
+        specifier: 1.6.32
+        version: 1.6.32
       uvu:
         specifier: 0.5.6
         version: 0.5.6
@@ -157,12 +289,6 @@ importers:
       vitest:
         specifier: 4.1.12
         version: 4.1.12(@opentelemetry/api@1.10.0)(@types/node@20.19.43)(vite@8.4.4(@types/node@20.19.43)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
-      ws:
-        specifier: 8.23.4
-        version: 8.23.4
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -3401,6 +3527,16 @@ snapshots:
       '@fastify/forwarded': 3.1.2
       ipaddr.js: 2.5.0
 
+  '@fastify/swagger@9.9.3(supports-color@10.2.2)':
+    dependencies:
+      fastify-plugin: 6.0.1
+      json-schema-resolver: 3.0.0(supports-color@10.2.2)
+      openapi-types: 12.1.3
+      rfdc: 1.4.1
+      yaml: 2.9.1
+    transitivePeerDependencies:
+      - supports-color
+
   '@fastify/swagger@9.9.3(supports-color@7.2.0)':
     dependencies:
       fastify-plugin: 6.0.1
@@ -4403,6 +4539,14 @@ snapshots:
 
   fastify-plugin@6.0.1: {}
 
+  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.9.3(supports-color@10.2.2))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7):
+    dependencies:
+      '@fastify/error': 4.2.1
+      '@fastify/swagger': 9.9.3(supports-color@10.2.2)
+      fastify: 5.12.8
+      openapi-types: 12.1.3
+      zod: 4.6.7
+
   fastify-type-provider-zod@7.0.0(@fastify/swagger@9.9.3(supports-color@7.2.0))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7):
     dependencies:
       '@fastify/error': 4.2.1
@@ -4553,6 +4697,14 @@ snapshots:
   json-schema-ref-resolver@3.0.1:
     dependencies:
       dequal: 2.0.3
+
+  json-schema-resolver@3.0.0(supports-color@10.2.2):
+    dependencies:
+      debug: 4.4.3(supports-color@10.2.2)
+      fast-uri: 3.1.9
+      rfdc: 1.4.1
+    transitivePeerDependencies:
+      - supports-color
 
   json-schema-resolver@3.0.0(supports-color@7.2.0):
     dependencies:

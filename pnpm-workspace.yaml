@@ -14,9 +14,27 @@ allowBuilds:
 # The packageManager pin names the pnpm that scripts/bootstrap.mjs fetches; pnpm must not fetch another.
 pmOnFail: ignore
 
-# openapi-typescript needs the compiler's JavaScript API, which TypeScript 7 lacks. So its peer dependency is replaced with
-# a private copy of TypeScript 5. The prefix npm: keeps the override from removing that copy, too.
 overrides:
+  # For npm, the root names the copies that scripts/prepare.mjs writes. The workspace uses the originals.
+  "@quorate/client": workspace:*
+  "@quorate/cmap-config": workspace:*
+  "@quorate/core": workspace:*
+  "@quorate/corosync-ffi": workspace:*
+  "@quorate/cpg-transport": workspace:*
+  "@quorate/jobs": workspace:*
+  "@quorate/lease": workspace:*
+  "@quorate/locks": workspace:*
+  "@quorate/page": workspace:*
+  "@quorate/privileged": workspace:*
+  "@quorate/server": workspace:*
+  "@quorate/storage": workspace:*
+  "@quorate/store": workspace:*
+  "@quorate/test-support": workspace:*
+  "@quorate/testkit": workspace:*
+  "@quorate/util": workspace:*
+  "quorate": workspace:*
+  # openapi-typescript needs the compiler's JavaScript API, which TypeScript 7 lacks. So its peer dependency is replaced with
+  # a private copy of TypeScript 5. The prefix npm: keeps the override from removing that copy, too.
   openapi-typescript>typescript@^5.x: "-"
 packageExtensions:
   openapi-typescript:

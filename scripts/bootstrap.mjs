@@ -21,6 +21,9 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 /** pnpm writes this file, and its modification time tells us when the last installation started. */
 const installMarker = 'node_modules/.modules.yaml'
 
+/** Returns whether npm has filled node_modules, as it does before it packs a git URL. */
+export const isInstalledByNpm = () => existsSync(join(root, 'node_modules/.package-lock.json'))
+
 /** Returns the paths, below the root, of all folders that hold a package. */
 export function packageFolders() {
   return ['packages', 'services'].flatMap((parent) =>
@@ -100,6 +103,9 @@ function explainFailure(command, { stdout, stderr, status, error, signal }) {
 export function bootstrap() {
   requireNode()
   removeDeletedPackages()
+
+  // After `npm install` in a clone, node_modules has other versions than the lockfile, in another layout.
+  if (isInstalledByNpm()) rmSync(join(root, 'node_modules'), { recursive: true })
   if (modifiedMs(installMarker) > inputsModifiedMs()) return
 
   console.error('Installing the dependencies with pnpm. The first time, this can take some minutes ...')

@@ -11,9 +11,9 @@ import { installUnpublished } from './checks/packages/tarballs.ts'
 const template = join(root, 'scripts/create/template')
 const workspace = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
-/** Returns the versions with which the workspace is tested. */
-const pickVersions = (...names: string[]) =>
-  Object.fromEntries(names.map((name) => [name, workspace.devDependencies[name]]))
+/** The versions with which the workspace is tested. */
+const versions = { ...workspace.dependencies, ...workspace.devDependencies }
+const pickVersions = (...names: string[]) => Object.fromEntries(names.map((name) => [name, versions[name]]))
 
 const createManifest = (name: string) => ({
   name,

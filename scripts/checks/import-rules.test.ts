@@ -60,10 +60,6 @@ const violations: Readonly<Record<string, readonly Probe[]>> = {
   'suspicious/noFocusedTests': [['test/probe.test.ts', "test.only('x', () => {})"]],
   'suspicious/noImportCycles': [[`${core}/probe.ts`, "import { x } from './partner.ts'\nexport const y = x"]],
   'correctness/noUndeclaredDependencies': [
-    ['scripts/probe.ts', "import 'koffi'"],
-    ['test/probe.test.ts', "import 'koffi/indirect'"],
-    ['examples/chat/probe.ts', "import('koffi')"],
-    ['packages/cpg-transport/src/probe.ts', "import 'koffi'"],
     [`${core}/probe.ts`, "export { x } from '@quorate/cmap-config'"],
     [`${core}/probe.ts`, "import type { X } from '@quorate/cmap-config'"],
     ['packages/client/src/probe.ts', "import '@quorate/core'"],
@@ -75,6 +71,10 @@ const violations: Readonly<Record<string, readonly Probe[]>> = {
     ['services/store/src/probe.ts', "import '@quorate/testkit'"],
   ],
   plugin: [
+    ['scripts/probe.ts', "import 'koffi'"],
+    ['test/probe.test.ts', "import 'koffi/indirect'"],
+    ['examples/chat/probe.ts', "import('koffi')"],
+    ['packages/cpg-transport/src/probe.test.ts', "import 'koffi'"],
     ['test/probe.ts', 'if (a)\n  b()'],
     ['test/probe.ts', 'if (a)\n  b()\nelse c()'],
     ['test/probe.ts', 'if (a) b()\nelse\n  c()'],
@@ -122,7 +122,7 @@ function writeProbe(folder: string, [path, line]: Probe, index: number): string 
 /** Lints `probes` with the workspace's configuration. Returns the rules that each of them breaks. */
 function lintProbes(probes: readonly Probe[]): string[][] {
   const folder = temporaryFolder('import-rules')
-  for (const path of ['biome.json', 'scripts/checks/braces.grit']) {
+  for (const path of ['biome.json', 'scripts/checks/braces.grit', 'scripts/checks/native-calls.grit']) {
     cpSync(join(root, path), join(folder, path))
   }
   for (const path of ['.', ...packageFolders]) {

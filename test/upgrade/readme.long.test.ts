@@ -7,24 +7,15 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { test } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { is, ok } from 'uvu/assert'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { readReadmePrograms } from '../support/readme-programs.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 import { createProject, currentBuild, readPreviousFile } from './builds.ts'
 
 const runTypeScript = ['--import', 'tsx', '--conditions=@quorate/source']
 
-/** Returns the README's programs by file name. The one that does not name its file becomes `main.ts`. */
-function readPrograms(): Map<string, string> {
-  const blocks = [...readPreviousFile('README.md').matchAll(/^```ts\n(.*?)^```/gms)]
-  const programs = blocks.map(
-    ([, text = '']) => [/^\/\/ (\S+\.ts)\n/.exec(text)?.[1] ?? 'main.ts', text] as const,
-  )
-
-  const names = programs.map(([name]) => name)
-  equal(names, ['sum.ts', 'main.ts', 'replica.ts'], 'The README has other programs than this test runs')
-  return new Map(programs)
-}
+const readPrograms = () => readReadmePrograms(readPreviousFile('README.md'))
 
 function createReadmeProject(): string {
   const project = createProject(currentBuild)
