@@ -53,7 +53,7 @@ await storage.close()
 const project = temporaryFolder('embed')
 
 test('npm run embed installs a working replica without the server or zod', async () => {
-  match(readFileSync(join(root, 'README.md'), 'utf8'), '\nnpm run embed -- ../app\n')
+  match(readFileSync(join(root, 'docs/guides/packages.md'), 'utf8'), '`npm run embed -- ../app`')
 
   const embed = ['run', 'embed', '--', project]
 
@@ -104,9 +104,10 @@ test('the project can test and simulate its machine, and the first screen of a f
 })
 
 test('the machines of the three main examples pass their tests in the project', async () => {
-  const install = 'npm install zod tsx uvu'
-  match(readFileSync(join(root, 'examples/README.md'), 'utf8'), `\n${install}\n`)
-  await run('sh', ['-c', install], project)
+  for (const install of ['npm install uvu', 'npm install zod tsx']) {
+    match(readFileSync(join(root, 'examples/README.md'), 'utf8'), install)
+    await run('sh', ['-c', install], project)
+  }
 
   for (const name of ['lock-service', 'config-store', 'job-scheduler']) {
     cpSync(join(root, 'examples', name), join(project, name), { recursive: true })
