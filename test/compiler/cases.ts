@@ -9,7 +9,7 @@
 export const prelude = `
 import { connect } from '@quorate/client'
 import { type DraftState, declareData, declareEvents, defineMachine, type EffectOutcome, isRejection, isUser, type ReadonlyState, type Replica, Table, withoutFields } from '@quorate/core'
-import { defineService, operationsOf, query } from '@quorate/server'
+import { combineServices, defineService, operationsOf, query } from '@quorate/server'
 import { z } from 'zod'
 
 declare module '@quorate/core' { interface Claims { readonly org: string } }

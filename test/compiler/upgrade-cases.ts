@@ -82,7 +82,30 @@ const queryChanges = [
   ['z.object({ a: z.int(), b: z.int() })', '1', 'z.object({ a: z.int() })', '1', false],
   ['z.void()', '({ a: 1 })', 'z.void()', '({ b: 1 })', false],
   ['z.void()', '1', 'z.void()', '(1 as number | null)', false],
+  ['z.void()', '([] as { id: 1; on?: true }[])', 'z.void()', '([] as { id: 1; percent: 5 }[])', false],
+  ['z.void()', '(new Map<string, { a: 1; b?: 1 }>())', 'z.void()', '(new Map<string, { a: 1 }>())', false],
+  [
+    'z.void()',
+    '({ at: new Date(), all: new Set([1]) })',
+    'z.void()',
+    '({ at: new Date(), all: new Set([1]) })',
+    true,
+  ],
+  ['z.json()', '(null as z.core.util.JSONType)', 'z.json()', '(null as z.core.util.JSONType)', true],
+  ['z.object({ a: z.int() })', '1', 'z.record(z.string(), z.int())', '1', true],
+  [
+    'z.object({ options: z.object({ a: z.int(), ttl: z.int().optional() }) })',
+    '1',
+    'z.object({ options: z.object({ a: z.int(), ttlMs: z.int().optional() }) })',
+    '1',
+    false,
+  ],
 ] as const
+
+const combineBoth = (options: string): string => `${version1}${goodMachine2}
+  const v2 = defineService({ ...v1.definition, machine: machine2, ${goodQueries}, ${options} })
+  const previous = combineServices({ name: 'all', version: 1, parts: { flags: v1 } })
+  combineServices({ name: 'all', version: 2, previous, parts: { flags: v2 } })`
 
 export const upgradeCases: readonly Case[] = [
   {
@@ -138,6 +161,22 @@ export const upgradeCases: readonly Case[] = [
       const machine3 = defineMachine({ ...machine2.definition, version: 3, previous: machine2 })
       defineService({ ...v2.definition, machine: machine3, previous: v2, watches: { flags: ({ visits }) => visits } })`,
     expectedError: 'watches { flags }',
+  },
+  {
+    name: 'a part does not name its previous service, and a watch sends the new rows',
+    code: combineBoth(newRows),
+    expectedError: 'parts { flags }',
+  },
+  {
+    name: 'a part breaks a watch on purpose',
+    code: combineBoth(`${newRows}, previous: v1, breaks: ['watches.flags']`),
+    expectedError: null,
+  },
+  {
+    name: 'the machine is forgotten',
+    code: `${version1}\ndefineService({ ...v1.definition })`,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
   },
   ...queryChanges.map(([oldInput, oldResult, input, result, isCompatible]) => ({
     name: `a query changes from ${oldInput} => ${oldResult} to ${input} => ${result}`,

@@ -4,9 +4,11 @@
 import type { ServiceTypes, TypedService } from '@quorate/client'
 import type { Machine } from '@quorate/core'
 import { type CombinedMachine, combine } from '@quorate/core'
+import type { Unless } from '@quorate/core/internal'
 import type { Mount, Service, ServicePart } from './define-service.ts'
 import { isNamespace, namespaceRule } from './define-service.ts'
 import { describeLostOption } from './lost-rules.ts'
+import type { CombinationMistakes } from './successor.ts'
 
 type ServiceParts = Readonly<Record<string, ServicePart>>
 
@@ -62,12 +64,11 @@ export interface NoOperations extends ServiceTypes {
  * one of its operations has lost the `role` or the `result` that it has in `previous`
  * @throws {QuorateError} `BadOption` if the parts are incompatible with `previous`
  */
-export function combineServices<Parts extends ServiceParts>({
-  parts,
-  previous,
-  build,
-  ...naming
-}: ServiceCombination<Parts>): CombinedService<Parts> {
+export function combineServices<Parts extends ServiceParts, Previous = unknown>(
+  this: NoInfer<Unless<CombinationMistakes<Parts, Previous>>>,
+  combination: ServiceCombination<Parts> & { readonly previous?: Previous },
+): CombinedService<Parts> {
+  const { parts, previous, build, ...naming }: ServiceCombination<Parts> = combination
   if (previous !== undefined && previous?.mounts === undefined) {
     fail('previous must be a result of combineServices')
   }

@@ -227,7 +227,7 @@ type ClientTypes<M, Commands, Queries, Watches, Events> = {
 }
 
 /** Stands in for an entry of a definition that has failed to compile. */
-interface AnyEntry {
+type AnyEntry = {
   readonly kind: Anything
   readonly types?: Record<'input' | 'result' | 'machine', Anything>
 }
@@ -241,9 +241,13 @@ export interface DefinedService<
   Events,
   Context,
   Kinds extends string,
+  Breaks = never,
 > extends Service<M>,
     ServicePart,
     TypedService<ClientTypes<M, Commands, Queries, Watches, Events>> {
+  /** The option `breaks`, for the checks of `combineServices`. It does not exist at run time. */
+  readonly '~breaks'?: Breaks
+
   /**
    * The options without `machine`, `previous`, `breaks`, `build`, `routes` and `userEvents`, so that the next
    * version names only what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
@@ -323,7 +327,8 @@ export function defineService<
   OrPlaceholders<Watches, WatchNames, AnyEntry>,
   Events,
   Context,
-  Kinds
+  Kinds,
+  NoInfer<Breaks>
 > {
   // The type parameters only serve the caller. At run time, the definition is validated as plain data.
   const untyped = definition as unknown as ServiceDefinition

@@ -24,41 +24,47 @@ interface Version extends Record<Kind, unknown> {
 export type Breakable = `${Kind | 'rejectionData'}.${string}` | 'events'
 
 /** One sentence for each kind of mistake, which lists all entries that have it. */
-export type VersionMistakes<V extends Version, Old extends ServiceTypes = TypesOf<V['previous']>> = [
-  `Written for another type of state, so rewrite them or use withoutFields: ${Concat<
-    [
-      Listed<'queries', StaleFunctions<V['queries'], V['machine']>>,
-      Listed<'watches', StaleFunctions<V['watches'], V['machine']>>,
-    ]
-  >}`,
-  `Written for another machine, so rewrite them: ${Concat<
-    [
-      StaleSetup<V['setup'], V['machine']>,
-      Listed<'commands', StaleObjects<V['commands'], V['machine']>>,
-      Listed<'queries', StaleObjects<V['queries'], V['machine']>>,
-      Listed<'watches', StaleObjects<V['watches'], V['machine']>>,
-    ]
-  >}`,
-  [Old] extends [never]
-    ? never
-    : `Would break the clients of the previous version, so keep the old types and give the new ones a new name, or list them in breaks: ${Concat<
-        [
-          Exclude<BrokenEvents<Old['event'], V['types']['event']>, V['breaks']>,
-          ListBroken<
-            'rejectionData',
-            BrokenData<Old['rejectionData'], V['types']['rejectionData']>,
-            V['breaks']
-          >,
-          ListBroken<'commands', BrokenCalls<Old['commands'], V['types']['commands']>, V['breaks']>,
-          ListBroken<'queries', BrokenCalls<Old['queries'], V['types']['queries']>, V['breaks']>,
-          ListBroken<'watches', BrokenCalls<Old['watches'], V['types']['watches']>, V['breaks']>,
-        ]
-      >}`,
+export type VersionMistakes<V extends Version> =
+  unknown extends StateOf<V['machine']>
+    ? []
+    : [
+        `Written for another type of state, so rewrite them or use withoutFields: ${Concat<
+          [
+            Listed<'queries', StaleFunctions<V['queries'], V['machine']>>,
+            Listed<'watches', StaleFunctions<V['watches'], V['machine']>>,
+          ]
+        >}`,
+        `Written for another machine, so rewrite them: ${Concat<
+          [
+            StaleSetup<V['setup'], V['machine']>,
+            Listed<'commands', StaleObjects<V['commands'], V['machine']>>,
+            Listed<'queries', StaleObjects<V['queries'], V['machine']>>,
+            Listed<'watches', StaleObjects<V['watches'], V['machine']>>,
+          ]
+        >}`,
+        `Would break the clients of the previous version, so keep the old types and give the new ones a new name, or list them in breaks: ${ListBreaks<TypesOf<V['previous']>, V['types'], V['breaks']>}`,
+      ]
+
+/** A part need not name its previous service, in which case `defineService` could not compare the two. */
+export type CombinationMistakes<Parts, Previous> = [
+  Previous extends { readonly parts: infer OldParts }
+    ? `Would break the clients of the previous combination, so give each its old service as previous, which names the causes: ${Listed<'parts', BrokenParts<OldParts, Parts>>}`
+    : never,
 ]
 
-type TypesOf<Previous> = [Previous] extends [{ readonly definition: object } & TypedService<infer Types>]
+type BrokenParts<Old, New> = NamesWhere<{
+  [Name in keyof Old & keyof New]: [
+    ListBreaks<TypesOf<Old[Name]>, TypesOf<New[Name]>, BreaksOf<New[Name]>>,
+  ] extends [never]
+    ? false
+    : true
+}>
+
+type TypesOf<Service> = [Service] extends [{ readonly definition: object } & TypedService<infer Types>]
   ? Types
   : never
+
+type BreaksOf<Service> = Service extends { readonly '~breaks'?: infer Breaks } ? Breaks : never
 
 // Entries that were written for another machine
 
@@ -92,6 +98,18 @@ type StaleSetup<Setup, M> = Setup extends (node: infer Node extends { readonly s
 
 // Changes that old clients would notice
 
+type ListBreaks<Old extends ServiceTypes, New extends ServiceTypes, Breaks> = [Old] extends [never]
+  ? never
+  : Concat<
+      [
+        Exclude<BrokenEvents<Old['event'], New['event']>, Breaks>,
+        ListBroken<'rejectionData', BrokenData<Old['rejectionData'], New['rejectionData']>, Breaks>,
+        ListBroken<'commands', BrokenCalls<Old['commands'], New['commands']>, Breaks>,
+        ListBroken<'queries', BrokenCalls<Old['queries'], New['queries']>, Breaks>,
+        ListBroken<'watches', BrokenCalls<Old['watches'], New['watches']>, Breaks>,
+      ]
+    >
+
 type ListBroken<Option extends string, Names, Breaks> = Listed<
   Option,
   Names extends string ? (`${Option}.${Names}` extends Breaks ? never : Names) : never
@@ -100,7 +118,14 @@ type ListBroken<Option extends string, Names, Breaks> = Listed<
 /** Whether a client that expects a value of the type `Old` can use one of the type `New`. */
 type CanUse<Old, New> = [WithoutVoid<Old>] extends [undefined]
   ? true
-  : [Immutable<New>] extends [Immutable<Old>]
+  : IsAssignable<New, Old> extends true
+    ? KeepsFields<Old, New>
+    : false
+
+/** Ignores `readonly`, which means nothing to a client. The plain test comes first, since it allows recursive types. */
+type IsAssignable<From, To> = [From] extends [To]
+  ? true
+  : [Immutable<From>] extends [Immutable<To>]
     ? true
     : false
 
@@ -121,14 +146,41 @@ type FirstOf<Args extends readonly unknown[]> = Args extends readonly [] ? undef
 /** `z.void()` has the type `void`, which is not assignable to `undefined`. */
 type WithoutVoid<Input> = Input extends void ? undefined : Input
 
-/** A field that is gone is assignable, but the new schema would reject it or silently drop it. */
-type Accepts<New, Old> = unknown extends New
-  ? true
-  : [Old, FieldsOf<Old>] extends [New, FieldsOf<New>]
-    ? true
-    : false
+type Accepts<New, Old> = [Old] extends [New] ? KeepsFields<Old, New> : false
 
-type FieldsOf<Input> = Input extends readonly unknown[] ? never : Input extends object ? keyof Input : never
+/** Nested fields are compared to this depth, which also stops at a recursive type. */
+type DepthMax = 6
+
+/**
+ * Whether `New` has every field of `Old`. Assignability allows a field to disappear, but a new schema would reject
+ * or drop it in an input, and an old client would take it for unset in a result.
+ */
+type KeepsFields<Old, New, Depth extends unknown[] = []> = Depth['length'] extends DepthMax
+  ? true
+  : unknown extends Old | New
+    ? true
+    : [New] extends [never]
+      ? true
+      : [FieldsOf<Old>] extends [FieldsOf<New>]
+        ? false extends KeepsNestedFields<Old, New, FieldsOf<Old>, [...Depth, unknown]>
+          ? false
+          : true
+        : false
+
+type KeepsNestedFields<Old, New, Name, Depth extends unknown[]> = Name extends unknown
+  ? KeepsFields<FieldOf<Old, Name>, FieldOf<New, Name>, Depth>
+  : never
+
+/** Makes the items of a collection look like a field. Other built-in objects have no fields. */
+type Contents<Value> = Value extends Date | Uint8Array
+  ? never
+  : Value extends ReadonlyMap<unknown, infer Item> | ReadonlySet<infer Item> | readonly (infer Item)[]
+    ? { readonly '~items': Item }
+    : Extract<Value, object>
+
+type FieldsOf<Value, Each = Contents<Value>> = Each extends unknown ? keyof Each : never
+
+type FieldOf<Value, Name, Each = Contents<Value>> = Each extends unknown ? Each[Name & keyof Each] : never
 
 /** A service whose events nobody may follow has the event type `never`. */
 type BrokenEvents<Old, New> = [Old] extends [never] ? never : CanUse<Old, New> extends true ? never : 'events'

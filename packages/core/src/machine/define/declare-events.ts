@@ -29,7 +29,9 @@ export function declareEvents<Event>(): EventDeclaration<Event> {
  * rejectionData: { held: declareData<{ holder: string }>() },
  * ```
  */
-export const declareData: <Data>() => EventDeclaration<Data> = declareEvents
+export function declareData<Data>(): EventDeclaration<Data> {
+  return declareEvents<Data>()
+}
 
 /** Validates a declaration, which a JavaScript caller could set to anything, including `null`. */
 export function checkDeclaration(path: string, declaration: unknown, declarer: string): void {

@@ -22,12 +22,17 @@ export function isReservedCode(code: string): boolean {
 /** A machine's declared and reserved rejection codes, or `string` if it does not declare any. */
 export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']>[number] : never
 
-/** Turns the option `rejectionData` into the type of each code's data. */
-export type DeclaredData<Declarations> = {
-  readonly [Code in keyof Declarations]: Declarations[Code] extends EventDeclaration<infer Data>
-    ? Immutable<Data>
-    : never
-}
+/**
+ * Turns the option `rejectionData` into the type of each code's data. The condition makes the compiler spell the
+ * result out, because an application's declaration files could not name this type.
+ */
+export type DeclaredData<Declarations> = unknown extends Declarations
+  ? unknown
+  : {
+      readonly [Code in keyof Declarations]: Declarations[Code] extends EventDeclaration<infer Data>
+        ? Immutable<Data>
+        : never
+    }
 
 /** The type of `data` in a machine's rejections with this code. It is `unknown` unless the machine declares it. */
 export type RejectionDataOf<M, Code> = M extends { readonly '~rejectionData'?: infer Data }
