@@ -483,11 +483,12 @@ test('a cron timer that keeps its place calls the function that was registered l
 
 test('an abbreviation is not a valid time zone, but a timer that has one keeps its times', () => {
   for (const zone of ['BST', 'bst', 'AST', 'NST', 'IST', 'CST', 'PST', 'CEST']) {
-    assert.not(isCron('0 9 * * *', zone), zone)
+    assert.type(cronProblem('0 9 * * *', zone), 'string', zone)
   }
   for (const zone of ['UTC', 'utc', 'GMT', 'CET', 'EET', 'WET', 'EST', 'GB', 'Japan', 'Europe/London']) {
-    assert.ok(isCron('0 9 * * *', zone), zone)
+    assert.is(cronProblem('0 9 * * *', zone), undefined, zone)
   }
+  assert.ok(isCron('0 9 * * *', 'BST'), 'a log whose reducer has called isCron must replay alike')
 
   const group = new Group()
   group.submit('every', { cron: '0 9 * * *', timeZone: 'BST' })

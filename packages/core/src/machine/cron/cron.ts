@@ -6,7 +6,7 @@
 
 import { badOption, messageOf } from '../../errors.ts'
 import type { CronTimer } from '../state/timers.ts'
-import { type CronTimesOptions, cronProblem, timesOfCron } from './expression.ts'
+import { type CronTimesOptions, findSearchProblem, timesOfCron } from './expression.ts'
 
 /** The policy for times at which the group could not run the timer. See `CronWhen.missed`. */
 export type MissedRuns = 'skip' | 'once' | 'all'
@@ -163,9 +163,12 @@ export function nextCronTimes(expression: string, options: CronTimesOptions = {}
 /**
  * Returns whether a cron expression is valid and has a future time. `schedule` does not check that.
  *
+ * Unlike `cronProblem`, it accepts an ambiguous time zone such as `BST`. A reducer that has called it must get
+ * the same result when its log is replayed.
+ *
  * ```ts
  * inputs: { add: z.object({ cron: z.string().refine((cron) => isCron(cron)) }) }
  * ```
  */
 export const isCron = (expression: string, timeZone = 'UTC'): boolean =>
-  cronProblem(expression, timeZone) === undefined
+  findSearchProblem(expression, timeZone) === undefined

@@ -64,7 +64,11 @@ export function cronProblem(expression: string, timeZone = 'UTC'): string | unde
   if (/^[a-z]{3}$/i.test(timeZone) && !threeLetterZones.test(timeZone)) {
     return `The time zone '${timeZone}' is ambiguous. Use a name such as Europe/London or America/Chicago`
   }
+  return findSearchProblem(expression, timeZone)
+}
 
+/** Returns why a timer with this expression would never fire, or `undefined` if it would. */
+export function findSearchProblem(expression: string, timeZone: string): string | undefined {
   try {
     const [next] = timesOfCron(expression, { timeZone })
     return next === undefined ? `The cron expression '${expression}' has no time in the future` : undefined
