@@ -137,7 +137,8 @@ test('a node on an older copy of its disk is named, and starting the missing nod
   services.network.heal()
   await services.start([2])
 
-  const hint = /node (\d) is missing.* node 2 has forgotten writes .* start it .* but not on node 2/
+  const hint =
+    /node (\d) is missing.* node 2 has forgotten writes .* start it .* Never recover the group on node 2/
   for (const nodeid of [2, 3]) await services.expectStanding(nodeid, hint)
   await services.expectCheck(2, /^rejected: .*Node 3 has more data/)
 

@@ -22,6 +22,8 @@ export function mayShareHistory(a: History, b: History): boolean {
 export const isReplaced = ({ problems }: NodeReport): boolean =>
   problems.some(({ code }) => code === 'replaced')
 
+const isReporting = ({ state }: NodeReport): boolean => state !== 'silent'
+
 export const lastEntryOf = ({ stored, applied }: NodeReport): number => Math.max(stored ?? 0, applied)
 
 /** Returns the node with a data directory that has applied the most, or else has stored the most. */
@@ -37,28 +39,29 @@ export function adviseKeeping({ node }: NodeReport): string {
 
 /** Rewrites the problems of replaced nodes, and of the nodes that wait for them. */
 export function explainRecoveries(nodes: readonly NodeReport[]): readonly NodeReport[] {
-  const reporting = nodes.filter(({ state }) => state !== 'silent')
-  if (!reporting.some(isReplaced)) return nodes
+  if (!nodes.filter(isReporting).some(isReplaced)) return nodes
 
   return nodes.map((report) => ({
     ...report,
-    problems: report.problems.map((problem) => explainProblem(problem, report, reporting)),
+    problems: report.problems.map((problem) => explainProblem(problem, report, nodes)),
   }))
 }
 
-function explainProblem(problem: Problem, report: NodeReport, reporting: readonly NodeReport[]): Problem {
+function explainProblem(problem: Problem, report: NodeReport, nodes: readonly NodeReport[]): Problem {
   if (problem.code === 'replaced') {
-    const sides = findSides(report, reporting)
+    const sides = findSides(report, nodes)
     const message = `The group was recovered on another node. ${describeSizes(sides)}`
     return { ...problem, message, hint: advise(report, sides) }
   }
 
-  const replaced = reporting.filter((other) => isReplaced(other) && mayShareHistory(report, other))
+  const replaced = nodes
+    .filter(isReporting)
+    .filter((other) => isReplaced(other) && mayShareHistory(report, other))
   const [first] = replaced
   if (!missingVoterCodes.has(problem.code) || first === undefined) return problem
 
   // Beside the recovered group, an empty node waits for that group's voters, and an old node is about to retire.
-  const sides = findSides(first, reporting)
+  const sides = findSides(first, nodes)
   if (sides.recovered !== undefined) return problem
 
   const subject = `${nameNodes(replaced.map(({ node }) => node))} ${replaced.length === 1 ? 'is' : 'are'}`
@@ -72,16 +75,25 @@ interface Sides {
 
   /** A ready node if there is one; `undefined` if no node of a later history reports. */
   readonly recovered: NodeReport | undefined
+
+  /** The other nodes that may have confirmed writes which `old` lacks, because their log is longer or unknown. */
+  readonly doubtful: readonly NodeReport[]
 }
 
-function findSides(replaced: NodeReport, reporting: readonly NodeReport[]): Sides {
+function findSides(replaced: NodeReport, nodes: readonly NodeReport[]): Sides {
+  const reporting = nodes.filter(isReporting)
   const later = reporting.filter((other) => isLater(other, replaced))
   const ready = later.filter(({ state }) => state === 'ready')
   const old = reporting.filter((other) => !later.includes(other) && mayShareHistory(other, replaced))
 
+  const best = findMostData(old) ?? replaced
+  const longer = old.filter((other) => lastEntryOf(other) > lastEntryOf(best))
+  const silent = nodes.filter((other) => !isReporting(other) && mayShareHistory(other, replaced))
+
   return {
-    old: findMostData(old) ?? replaced,
+    old: best,
     recovered: findMostData(ready) ?? ready[0] ?? later[0],
+    doubtful: [...longer, ...silent],
   }
 }
 
@@ -99,12 +111,30 @@ function describeSizes({ old, recovered }: Sides): string {
   return `${oldSize}, and the recovered group has ${lastEntryOf(recovered)} on node ${recovered.node}`
 }
 
-function advise(replaced: NodeReport, { old, recovered }: Sides): string {
+/** `--unchecked` skips the warnings of `recover`, so the hint has to give them. */
+function describeDoubts({ old, doubtful }: Sides): string {
+  if (doubtful.length === 0) return ''
+
+  const reasons = doubtful.map((report) =>
+    isReporting(report)
+      ? `node ${report.node} has stored ${lastEntryOf(report)} entries`
+      : `node ${report.node} does not report`,
+  )
+  return (
+    `. Node ${old.node} may lack confirmed writes of the old group, because ${reasons.join(', and ')}. ` +
+    'Start all nodes that you still have first, and compare their data (see "Find the newest data" in docs/operations/storage.md)'
+  )
+}
+
+function advise(replaced: NodeReport, sides: Sides): string {
+  const { old, recovered } = sides
+  const keepOld = `${adviseKeeping(old)}${describeDoubts(sides)}`
+
   if (recovered?.state === 'ready') {
     return (
       'Choose a side, because the writes that only the other side has are lost. ' +
       `To keep the recovered group, run "${cliName()} reset --yes" on the host of node ${replaced.node}. ` +
-      `To keep the old group instead, ${adviseKeeping(old)}`
+      `To keep the old group instead, ${keepOld}`
     )
   }
 
@@ -114,6 +144,6 @@ function advise(replaced: NodeReport, { old, recovered }: Sides): string {
       : `follow the status on node ${recovered.node} until it is ready`
   return (
     `Keep all data for now, and ${repair}. ` +
-    `Only to give up the recovered group and all its writes, ${adviseKeeping(old)}`
+    `Only to give up the recovered group and all its writes, ${keepOld}`
   )
 }

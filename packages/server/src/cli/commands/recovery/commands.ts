@@ -17,7 +17,7 @@ command as root on ONE of the remaining hosts. Never run it on a host that was r
 
 The command restarts the service, and the group continues from this node's data. With the policy majority, this
 node becomes the only voter. Every other node with the old data goes out of service as soon as it meets this one,
-but keeps its data. Run "${cli} reset" there, and the node gets its vote back.
+but keeps its data. After "${cli} reset" with --yes there, the node gets its vote back.
 
 The command first asks the running node, and changes nothing if the group works here or elsewhere, if a node that
 responds cannot be verified, or if a present node has more data. It names the hosts that it could not ask, because
