@@ -52,6 +52,12 @@ test('a node warns about any other unknown variable, but not about those of a cl
   match(lines.join(), 'QUORATE_COLOUR')
 })
 
+test('a name that differs in more than two letters is no misspelling', async () => {
+  const { code, lines } = await startWith({ QUORATE_GREETING_ID: '7' })
+
+  equal([code, lines.length], [0, 1])
+})
+
 test('commas and spaces separate the items of every list', () => {
   for (const separator of [',', ' ', ', ']) {
     const node = serveCommand({ service: () => counterService, name: 'a', description: '', port: 0 })

@@ -2,6 +2,7 @@
 // variable would have no effect, and the node would run with the default that its operator meant to replace.
 
 import { findSimilarName } from '@quorate/core/internal'
+import leven from 'leven'
 import type { Logger } from 'pino'
 import { type AnyCommand, createCli, UsageError } from './command-line/index.ts'
 import { addNodeOptions } from './command-line/nodes.ts'
@@ -11,6 +12,9 @@ const prefix = 'QUORATE_'
 
 /** Variables with this prefix are left to test runners. */
 const testPrefix = 'QUORATE_TEST'
+
+/** A name that differs in more letters is rather meant for something else, such as `QUORATE_JOB_ID`. */
+const typosMax = 2
 
 /**
  * Warns about each unknown variable with our prefix. That alone is no error, because the variable may belong to
@@ -31,8 +35,9 @@ export function checkVariables(node: AnyCommand, log: Pick<Logger, 'warn'>): voi
     const isOurs = name.toUpperCase().startsWith(prefix) && !name.startsWith(testPrefix)
     if (!isOurs || knownVariables.has(name) || process.env[name] === '') continue
 
-    const similar = findSimilarName(name.slice(prefix.length), suffixes)
-    if (similar === undefined) {
+    const suffix = name.slice(prefix.length)
+    const similar = findSimilarName(suffix, suffixes)
+    if (similar === undefined || leven(suffix.toUpperCase(), similar) > typosMax) {
       log.warn(`This node does not know the variable ${name}, and ignores it. --help lists its variables`)
     } else {
       misspellings.push(`There is no variable ${name}. Did you mean ${prefix}${similar}?`)

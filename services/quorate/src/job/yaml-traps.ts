@@ -51,7 +51,7 @@ export function findTrap(document: Document, text: string): Trap | undefined {
 
     return (
       findAnchorProblem(node, aliases) ??
-      findFoldProblem(node, text.slice(start, end)) ??
+      findFoldProblem(node, pairs, text.slice(start, end)) ??
       findCommentProblem(node, pairs, rest)
     )
   }
@@ -77,18 +77,24 @@ function findAnchorProblem({ anchor }: Scalar, aliases: ReadonlySet<string>): st
   return anchor === undefined || aliases.has(anchor) ? undefined : messages.anchor
 }
 
-function findFoldProblem({ type }: Scalar, source: string): string | undefined {
+/** @param pairs the pairs that contain a value: first the job, then its field */
+function findField(pairs: readonly Pair[]): unknown {
+  const key = pairs[1]?.key
+  return isScalar(key) ? key.value : undefined
+}
+
+function findFoldProblem({ type }: Scalar, pairs: readonly Pair[], source: string): string | undefined {
   if (type === 'BLOCK_LITERAL' || type === 'BLOCK_FOLDED') return undefined
+
+  // Joining the lines of prose is what its author wants.
+  if (findField(pairs) === 'description') return undefined
 
   // In double quotes, a backslash at the end of a line asks for the join.
   const unescaped = type === 'QUOTE_DOUBLE' ? source.replaceAll(/\\(\r\n|.)/gs, '__') : source
   return foldedBreak.test(unescaped) ? messages.fold : undefined
 }
 
-/**
- * @param pairs the pairs that contain the scalar: first the job, then its field
- * @param rest the text from the end of the scalar to the end of its line
- */
+/** @param rest the text from the end of the scalar to the end of its line */
 function findCommentProblem(
   { type, source = '' }: Scalar,
   pairs: readonly Pair[],
@@ -96,8 +102,7 @@ function findCommentProblem(
 ): string | undefined {
   if (type !== 'PLAIN' || !/^[ \t]*#/.test(rest)) return undefined
 
-  const fieldKey = pairs[1]?.key
-  const field = isScalar(fieldKey) ? fieldKey.value : undefined
+  const field = findField(pairs)
 
   // Outside of quotes, the shell would drop the comment as well.
   if (field === 'command') {

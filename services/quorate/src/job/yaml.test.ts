@@ -88,6 +88,7 @@ test('lines are joined only if the file asks for it', () => {
   is(parseJob('command: "tar c \\', '  /srv"')?.command, 'tar c /srv')
   is(parseJob('command: "cd /tmp', '', '  echo done"')?.command, 'cd /tmp\necho done')
   is(parseJob('command:', '  one line')?.command, 'one line')
+  is(parseJob('command: x', 'description: Saves', '  the mail')?.description, 'Saves the mail')
 })
 
 test('a value that starts with & must be quoted, unless an alias refers to it', () => {

@@ -113,7 +113,7 @@ function convertNewest(entries: readonly HistoryEntry[]): { records: LogRecord[]
   while (remaining > 0 && records.length < recordsPerUpdate) {
     remaining -= 1
     const entry = entries[remaining] as HistoryEntry
-    records.push(...toLogRecords(entry).reverse())
+    for (const record of toLogRecords(entry).reverse()) records.push(record)
   }
 
   return { records, skipped: remaining }

@@ -185,7 +185,7 @@ async function findRecords(
       entry,
       ({ part }, place) => (service === undefined || part === service) && isMatch(entry, place),
     )
-    records.push(...candidates.filter(isShown).reverse())
+    for (const record of candidates.filter(isShown).reverse()) records.push(record)
 
     if (records.length >= limit || performance.now() > stopAtMs) {
       const hasOlderEntries = entry.index > first

@@ -86,7 +86,7 @@ test('a stack trace names the files and lines of the application', async () => {
     // A comment that the bundler drops.
     try { pay([1]) } catch (error) { console.log(error.stack) }`)
 
-  match(stdout, /^RangeError \[ERR_OUT_OF_RANGE\]: /, stderr)
+  match(stdout, /^RangeError: The value of "size"/, stderr)
   match(stdout, /at \S*pay\.ts:6\n.*\n +at pay \(\S*pay\.ts:6\)\n +at \S*main\.ts:3\n/)
 })
 

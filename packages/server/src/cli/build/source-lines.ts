@@ -78,9 +78,6 @@ export function mapStackTraces(path: string, json: string): void {
     return `${site}`.replace(`${path}:${line}:${column}`, () => source)
   }
 
-  Error.prepareStackTrace = (error, sites) => {
-    // `Error.captureStackTrace` accepts any object.
-    const heading = error instanceof Error ? `${error}` : 'Error'
-    return [heading, ...sites.map(formatFrame)].join('\n    at ')
-  }
+  Error.prepareStackTrace = (error, sites) =>
+    [Error.prototype.toString.call(error), ...sites.map(formatFrame)].join('\n    at ')
 }
