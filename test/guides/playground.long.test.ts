@@ -40,7 +40,7 @@ async function runExamples(commands: readonly string[]): Promise<void> {
   const shell = (lines: readonly string[]) => {
     const script = lines
       .join('\n')
-      .replaceAll(/(npx )?quorate (?=[a-z])/g, `${process.execPath} ${quorate.join(' ')} `)
+      .replaceAll(/quorate (?=[a-z])/g, `${process.execPath} ${quorate.join(' ')} `)
     return spawn('sh', ['-euc', script], { stdio: ['ignore', 'pipe', 'inherit'] })
   }
 

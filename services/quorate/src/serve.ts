@@ -1,11 +1,13 @@
 // Defines `quorate serve`, which runs a node. Its service combines four parts in one replicated group: locks,
 // the key-value store, jobs, and the operations behind `quorate cluster`.
 
+import { existsSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
 import { jobService } from '@quorate/jobs'
 import { lockHolder, lockService, lockServiceV1, locks } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
 import { serveCommand } from '@quorate/server/internal'
-import type { Command } from '@quorate/server/internal/command-line'
+import { type Command, quote } from '@quorate/server/internal/command-line'
 import { storeService } from '@quorate/store'
 import { clusterService } from './cluster/service.ts'
 import { addJobOptions, type JobOptions, toRunnerOptions } from './job/serve-options.ts'
@@ -42,19 +44,25 @@ export const service = createService({ dev: true })
 
 export type Services = typeof service.machine
 
+/** Under `npm start` or `npx`, npm has added the folder of `quorate` to our PATH, but not to the user's. */
+function exportPath(): readonly string[] {
+  const { npm_lifecycle_event: npmScript, PATH: path = '' } = process.env
+  if (npmScript === undefined) return []
+
+  const folder = path.split(delimiter).find((entry) => existsSync(join(entry, 'quorate')))
+  return folder === undefined ? [] : [`export PATH=${quote([folder])}:"$PATH"`]
+}
+
 /** Returns shell commands for trying out the nodes, which can be pasted in this order. */
 export function examples(urls: readonly string[], token: string): readonly string[] {
-  // Under `npm start` or `npx`, the user's PATH does not contain `quorate`.
-  const isRunByNpm = process.env['npm_lifecycle_event'] !== undefined
-  const quorate = isRunByNpm ? 'npx quorate' : 'quorate'
-
   return [
     `export QUORATE_URL="${urls.join(' ')}" QUORATE_TOKEN=${token}`,
-    `${quorate} kv put app/size 10`,
-    `${quorate} kv get app/size`,
-    `${quorate} lock run backup -- echo "I have the lock"`,
-    `${quorate} job add hello --every 1m -- echo "Hello"`,
-    `${quorate} lock watch    # until Ctrl-C`,
+    ...exportPath(),
+    'quorate kv put app/size 10',
+    'quorate kv get app/size',
+    'quorate lock run backup -- echo "I have the lock"',
+    'quorate job add hello --every 1m -- echo "Hello"',
+    'quorate lock watch    # until Ctrl-C',
   ]
 }
 
