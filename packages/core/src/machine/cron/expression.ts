@@ -1,5 +1,5 @@
 // Computes the times of a cron expression with the Croner library, or explains why the expression cannot be
-// used. The web page imports this file, so it must also work in browsers.
+// used.
 
 import { Cron, type CronOptions } from 'croner'
 import { findDialectProblem } from './dialects.ts'
