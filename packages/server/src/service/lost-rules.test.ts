@@ -111,7 +111,7 @@ test('a later combination must state them again, even if its part names no previ
   const previous = combineServices({ name: 'all', version: 1, parts: { safe: v1 } })
   const upgrade = (queries: object) => () => {
     const safe = defineService({ machine: nextMachine, ...{ queries: queries as never } })
-    return combineServices({ name: 'all', version: 2, previous, parts: { safe } })
+    return combineServices({ name: 'all', version: 2, previous: previous as never, parts: { safe } })
   }
 
   throws(upgrade({ pin: readPin }), /'safe'.*queries\.pin .*role/)

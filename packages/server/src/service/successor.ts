@@ -178,7 +178,12 @@ type Contents<Value> = Value extends Date | Uint8Array
     ? { readonly '~items': Item }
     : Extract<Value, object>
 
-type FieldsOf<Value, Each = Contents<Value>> = Each extends unknown ? keyof Each : never
+/** Leaves out the fields that cannot have a value. `z.object({})` has the type `Record<string, never>`. */
+type FieldsOf<Value, Each = Contents<Value>> = Each extends unknown
+  ? keyof { [Name in keyof Each as IsEmpty<Each[Name]> extends true ? never : Name]: true }
+  : never
+
+type IsEmpty<Field> = unknown extends Field ? false : [Field] extends [undefined] ? true : false
 
 type FieldOf<Value, Name, Each = Contents<Value>> = Each extends unknown ? Each[Name & keyof Each] : never
 
