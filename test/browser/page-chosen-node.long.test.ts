@@ -39,6 +39,7 @@ test('an isolated node stays chosen across a reload, and rejects a write', async
 
   await findChoice(page).getByRole('button', { name: 'Use any node' }).click()
   await page.getByText(/^The page now uses node [12]\.$/).waitFor()
+  is(await page.locator('main .problem').count(), 0, "node 3's rejection no longer applies")
   await page.getByRole('button', { name: 'Create' }).click()
   await page.getByText('Created alone.').waitFor()
 })
@@ -68,6 +69,19 @@ test('the log drops the entries that a newly chosen node does not have', async (
   await findSelector(page).selectOption('3')
 
   await missed.waitFor({ state: 'detached' })
+})
+
+test('the log drops the state after an entry that a newly chosen node does not have', async (context) => {
+  const { replica } = context.group.node(1)
+  await isolateNode3(context)
+  await putKey(replica.part('store'), 'unseen', '1')
+  const page = await context.show(`log/${replica.status.applied}`)
+  const stateRow = page.locator('.state-row').first()
+  await stateRow.waitFor()
+
+  await findSelector(page).selectOption('3')
+
+  await stateRow.waitFor({ state: 'detached' })
 })
 
 test("an isolated node's own address shows that node", async (context) => {

@@ -5,7 +5,7 @@
 
 import { computed, signal } from '@preact/signals'
 import type { ServiceError } from '@quorate/client'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isPageVisible, nodes, notice, now } from './group.ts'
 import { type Call, isTemporary, type Query, retryMs, type Watch } from './requests.ts'
 
@@ -135,6 +135,12 @@ export const completedCommands = signal(0)
 
 export function useCommand(): Command {
   const [state, setState] = useState<CommandState>({ isRunning: false, error: undefined })
+
+  // An error such as "This node has no majority" does not apply to the node that the user chooses next.
+  useLayoutEffect(() => {
+    const { error } = state
+    if (error?.code === 'unavailable' && error.outcome !== 'unknown') setState({ ...state, error: undefined })
+  }, [nodes.choice.value])
 
   return {
     ...state,

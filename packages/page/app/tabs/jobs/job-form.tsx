@@ -123,7 +123,7 @@ export function NewJob({ template }: NewJobProps): JSX.Element {
           ref={nameInput}
           required
           pattern="[\w.@\/\-]{1,100}"
-          title="Use only letters, digits, and any of _ . @ / -"
+          title="Use only ASCII letters, digits, and any of _ . @ / -"
           placeholder="backup/database"
           spellcheck={false}
           autocomplete="off"

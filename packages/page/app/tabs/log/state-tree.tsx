@@ -88,7 +88,7 @@ const pageSize = 200
 
 const showMoreLabel = 'Show more …'
 
-/** Responses by their input. They stay valid because the state after an entry never changes. */
+/** Responses by node and input. They stay valid because the state after an entry never changes. */
 const cache = new Map<string, Promise<StatePart>>()
 const cacheSizeMax = 500
 
@@ -99,7 +99,7 @@ export function clearStateCache(): void {
 
 function fetchPage({ index, path }: StateLocation, after: string | null): Promise<StatePart> {
   const input = { index, path, limit: pageSize, after: after ?? undefined }
-  const cacheKey = JSON.stringify(input)
+  const cacheKey = JSON.stringify([nodes.url.peek(), input])
 
   const response = cache.get(cacheKey) ?? nodes.query(({ admin }) => admin.query.logState, input)
   cache.set(cacheKey, response)
@@ -136,7 +136,7 @@ async function loadRows({ index, path }: StateLocation, openBranches: OpenBranch
 
       if (isOpen) {
         const descendants = await loadRows({ index, path: childPath }, openBranches)
-        rows.push(...descendants)
+        for (const descendant of descendants) rows.push(descendant)
       }
     }
 
@@ -198,7 +198,7 @@ function useLoadedTree(index: number, openBranches: OpenBranches): LoadedTree {
     return () => {
       isCancelled = true
     }
-  }, [index, openBranches])
+  }, [index, openBranches, nodes.url.value])
 
   return tree
 }

@@ -31,7 +31,7 @@ export function Settings(): JSX.Element {
   const [editedSetting, setEditedSetting] = useState<Setting | null>(null)
   const [editCount, setEditCount] = useState(0)
 
-  const refreshKey = `${nodes.url.value} ${editCount} ${Math.floor(now.value / pollIntervalMs)}`
+  const refreshKey = `${editCount} ${Math.floor(now.value / pollIntervalMs)}`
   const { data, error } = useLastData(useQuery(({ admin }) => admin.query.settings, {}, refreshKey))
 
   // A link to a single setting is turned into a search for its name. The link of a draft also has the scope,
