@@ -8,7 +8,7 @@ export interface Trap {
   /** Position in the file. */
   readonly offset: number
 
-  /** What is wrong, and what to write instead. It never quotes a value, which may be a password. */
+  /** Names the mistake and the correct form. It never quotes a value, which may be a password. */
   readonly message: string
 }
 
