@@ -58,6 +58,7 @@ interface Host {
 }
 
 const retryIntervalMs = 100
+const noticeIntervalMs = 5
 
 function createMemoryDisks(): Disks {
   const disks = new Map<number, MemoryDisk>()
@@ -152,7 +153,12 @@ function createStage<M extends Machine>(
     },
 
     async crash(node) {
+      const { replica } = group.node(node)
       group.network.crashNode(node)
+
+      // A replica that is killed before it notices would spend seconds on trying to hand back its effects.
+      while (replica.status.primary) await sleep(noticeIntervalMs)
+
       disks.crash?.(node)
       await group.crash(node)
     },
