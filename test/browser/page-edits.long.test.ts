@@ -44,6 +44,17 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   }
 })
 
+test('Revert does not bring back an expired key, which would lose its TTL', async ({ group, show }) => {
+  const store = group.node(1).replica.part('store')
+  await putKey(store, 'brief', '1')
+  await putKey(store, 'brief', '2', 1000)
+  const page = await show('keys/brief')
+
+  await page.locator('.changes li').getByText('expired').waitFor()
+
+  is(await page.locator('.changes').getByRole('button').count(), 0)
+})
+
 test('an edit survives the deletion of its key', async ({ group, show }) => {
   await putKey(group.node(1).replica.part('store'), 'doomed', '1')
   const page = await show('keys/doomed')

@@ -89,7 +89,7 @@ interface ChangeItemProps {
   /** The content before the change; `undefined` if the store no longer has it. */
   readonly before: Content | undefined
 
-  readonly current: Content | undefined
+  readonly current: KeyRevision | undefined
   readonly isBusy: boolean
   onRestore(content: StoredContent): void
 }
@@ -97,12 +97,15 @@ interface ChangeItemProps {
 function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemProps): JSX.Element {
   const isAlreadyCurrent = before?.value === current?.value && before?.encoding === current?.encoding
 
+  // The history has no TTLs, so a key that has expired would come back for ever.
+  const canRevert = !isAlreadyCurrent && !isExpiry(current)
+
   return (
     <li>
       <p>
         Revision {change.revision}: <strong>{describeChange(change)}</strong>
         {change.by !== null && ` by ${change.by}`}{' '}
-        {isStored(before) && !isAlreadyCurrent && (
+        {isStored(before) && canRevert && (
           <TwoClickButton
             action="Revert"
             subject={`to the state before revision ${change.revision}`}
@@ -128,9 +131,13 @@ function isStored(content: Content | undefined): content is StoredContent {
   return typeof content?.value === 'string'
 }
 
-function describeChange({ value, created, by }: KeyRevision): string {
-  if (value === null) return by === null ? 'expired' : 'deleted'
-  return created ? 'created' : 'changed'
+function isExpiry(change: KeyRevision | undefined): boolean {
+  return change?.value === null && change.by === null
+}
+
+function describeChange(change: KeyRevision): string {
+  if (change.value === null) return isExpiry(change) ? 'expired' : 'deleted'
+  return change.created ? 'created' : 'changed'
 }
 
 function isBinaryContent({ value, encoding }: Content = absent): boolean {
