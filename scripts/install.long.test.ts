@@ -139,7 +139,7 @@ for (const [name, prepareSource] of Object.entries(sources)) {
 }
 
 test('npx runs quorate from the git URL', async () => {
-  match(await run('npx', ['--yes', ...npmOptions, gitUrl, '--version'], createProject()), version)
+  match(await run('npx', ['--prefer-offline', '--yes', gitUrl, '--version'], createProject()), version)
 })
 
 test('if npm may not run scripts, the commands explain that nothing was built', async () => {
