@@ -175,7 +175,8 @@ export const upgradeCases: readonly Case[] = [
   {
     name: 'the machine is forgotten',
     code: `${version1}\ndefineService({ ...v1.definition })`,
-    expectedError: 'is not assignable',
+    // Each compiler has its own words for a missing property, but all quote the argument's type.
+    expectedError: "type '{ events?",
     mayBeLong: true,
   },
   ...queryChanges.map(([oldInput, oldResult, input, result, isCompatible]) => ({
