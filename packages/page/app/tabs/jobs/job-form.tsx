@@ -83,19 +83,10 @@ export function NewJob({ template }: NewJobProps): JSX.Element {
   const { data } = useQuery(({ jobs }) => jobs.query.get, template === '' ? null : { job: template })
   const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
   const name = form.edits.name ?? suggestName(template)
-  const { run, error, isRunning } = useCommand()
+  const { save, error, isRunning } = useSave(form, name, 'absent', linkTo('jobs', name))
 
   const nameInput = useRef<HTMLInputElement>(null)
   useEffect(() => nameInput.current?.focus(), [])
-
-  const create = async (spec: JobSpec): Promise<void> => {
-    const input = { job: name, spec, condition: 'absent' } as const
-    const succeeded = await run(({ jobs }) => jobs.submit.put(input), `Created ${name}.`)
-    if (!succeeded) return
-
-    form.discard()
-    navigate(linkTo('jobs', name), { replace: true })
-  }
 
   return (
     <Form
@@ -112,7 +103,7 @@ export function NewJob({ template }: NewJobProps): JSX.Element {
           <ErrorMessage error={error} />
         )
       }
-      onSave={create}
+      onSave={save}
     >
       <header>
         <h2>New job</h2>
@@ -141,17 +132,8 @@ function suggestName(template: string): string {
 }
 
 export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDetails }): JSX.Element {
-  const { run, error, isRunning } = useCommand()
   const form = useDraft<Edits>(linkTo('jobs', name, 'edit'), `job ${name}`, revision)
-
-  const save = async (newSpec: JobSpec): Promise<void> => {
-    const input = { job: name, spec: newSpec, condition: form.baseRevision }
-    const succeeded = await run(({ jobs }) => jobs.submit.put(input), `Saved ${name}.`)
-    if (!succeeded) return
-
-    form.discard()
-    navigate(linkInTab(name), { replace: true })
-  }
+  const { save, error, isRunning } = useSave(form, name, form.baseRevision, linkInTab(name))
 
   return (
     <Form
@@ -167,19 +149,10 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
 
 /** Stands in for a job that does not exist. If it was deleted during an edit, the user can recreate it. */
 export function MissingJob({ name }: { readonly name: string }): JSX.Element {
-  const { run, error, isRunning } = useCommand()
   const form = useDraft<Edits>(linkTo('jobs', name, 'edit'), `job ${name}`)
+  const { save, error, isRunning } = useSave(form, name, 'absent', linkInTab(name))
   const { lastSpec } = form.edits
   if (lastSpec === undefined) return <p class="empty">There is no job “{name}”.</p>
-
-  const create = async (spec: JobSpec): Promise<void> => {
-    const input = { job: name, spec, condition: 'absent' } as const
-    const succeeded = await run(({ jobs }) => jobs.submit.put(input), `Created ${name}.`)
-    if (!succeeded) return
-
-    form.discard()
-    navigate(linkInTab(name), { replace: true })
-  }
 
   return (
     <Form
@@ -188,7 +161,7 @@ export function MissingJob({ name }: { readonly name: string }): JSX.Element {
       action="Create"
       isSending={isRunning}
       saveError={<ErrorMessage error={error} />}
-      onSave={create}
+      onSave={save}
     >
       <header>
         <h2>{name}</h2>
@@ -201,6 +174,22 @@ export function MissingJob({ name }: { readonly name: string }): JSX.Element {
       </div>
     </Form>
   )
+}
+
+/** `save` stores the job if it meets the condition, and then discards the draft and shows `nextAddress`. */
+function useSave(form: FormDraft<Edits>, name: string, condition: number | 'absent', nextAddress: string) {
+  const { run, error, isRunning } = useCommand()
+
+  const save = async (spec: JobSpec): Promise<void> => {
+    const successNotice = condition === 'absent' ? `Created ${name}.` : `Saved ${name}.`
+    const succeeded = await run(({ jobs }) => jobs.submit.put({ job: name, spec, condition }), successNotice)
+    if (!succeeded) return
+
+    form.discard()
+    navigate(nextAddress, { replace: true })
+  }
+
+  return { save, error, isRunning }
 }
 
 function Form({ base, form, children, action, saveError, isSending, onSave }: FormProps): JSX.Element {
