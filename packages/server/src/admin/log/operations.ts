@@ -167,13 +167,14 @@ async function findRecords(
   node: ServiceNode,
   { before, limit, service, text = '', renewals }: z.output<typeof recordSearch>,
 ): Promise<z.input<typeof logPage>> {
+  const isShown = (record: LogRecord): boolean => renewals === 'shown' || !isRenewal(record)
   const isMatch = (entry: HistoryEntry, place: number): boolean => {
     if (text === '') return true
 
     // Search before the truncation, which would hide most keys of an import, for example.
-    return matchesText(toLogRecord(entry, place, Number.POSITIVE_INFINITY), text)
+    const record = toLogRecord(entry, place, Number.POSITIVE_INFINITY)
+    return isShown(record) && matchesText(record, text)
   }
-  const isShown = (record: LogRecord): boolean => renewals === 'shown' || !isRenewal(record)
 
   const { history } = node.replica
   const { first, last } = history
