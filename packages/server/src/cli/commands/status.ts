@@ -2,8 +2,7 @@
 // any problems. A node counts as silent if its reports are not reaching the node that we asked.
 
 import type { NodeReport, Status } from '@quorate/client'
-import type { Nodes } from '@quorate/client/base'
-import { formatRoughDuration } from '@quorate/client/base'
+import { formatRoughDuration, type Nodes } from '@quorate/client/base'
 import { askMajority, connectAdmin } from '@quorate/client/internal'
 import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
