@@ -1,4 +1,4 @@
-// Compares Quorate, as its Debian package runs it, with etcd and ZooKeeper.
+// Compares Quorate, as its Debian package runs it, with etcd.
 // docs/guides/performance.md explains the workloads.
 
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
@@ -9,8 +9,7 @@ import { Results } from './compare/rows.ts'
 import type { Effort, Run } from './compare/run.ts'
 import { measureLogic, measureStores, measureTuning } from './compare/steady.ts'
 import { parts } from './compare/workloads.ts'
-import { installMissingPackages, packageVersion } from './support/compile.ts'
-import { zookeeper } from './support/servers/zookeeper.ts'
+import { installMissingPackages } from './support/compile.ts'
 
 const fullScale = { keys: 50_000, missedMb: 40, restMs: 20_000, busyMs: 60_000 }
 const efforts: Efforts<Effort> = {
@@ -29,8 +28,7 @@ const efforts: Efforts<Effort> = {
 }
 
 export const bench: Bench = {
-  description:
-    'the packaged Quorate against etcd and ZooKeeper: logic, reads, puts, locks, watches, failures',
+  description: 'the packaged Quorate against etcd: logic, reads, puts, locks, watches, failures',
   needsCluster: true,
   parts: [...parts, 'nine_nodes'],
 
@@ -71,15 +69,11 @@ export const bench: Bench = {
 /** Installs and builds everything that the comparison needs. */
 async function prepareRun({ effort, progress, selects }: BenchContext): Promise<Run> {
   const { shipped, goClient, folder } = await prepareBuilds(progress)
-  installMissingPackages([...zookeeper.packages, 'gcc'])
+  installMissingPackages(['gcc'])
 
   return { shipped, goClient, folder, effort: efforts[effort], results: new Results(), progress, selects }
 }
 
 function readVersions({ shipped, effort }: Run): BenchResult['versions'] {
-  return {
-    ...readBuildVersions(shipped),
-    trials: String(effort.trials),
-    zookeeper: packageVersion('libzookeeper-java'),
-  }
+  return { ...readBuildVersions(shipped), trials: String(effort.trials) }
 }

@@ -39,9 +39,9 @@ test('an unknown option is rejected', () => {
 
 for (const [args, message] of [
   [['memory', '--minutes=0'], 'It must be a number above 0.'],
-  [['core', '--minutes=1'], 'The benchmark "core" measures as long as it needs'],
+  [['tables', '--minutes=1'], 'The benchmark "tables" measures as long as it needs'],
   [['compare', '--only', 'raed'], 'has no part "raed"'],
-  [['core', '--report', '--quick'], 'cannot be used with'],
+  [['tables', '--report', '--quick'], 'cannot be used with'],
 ] as const) {
   test(`${args.join(' ')} is rejected before anything is measured`, () => {
     const { status, stderr, stdout } = bench(...args)
@@ -66,7 +66,7 @@ test('--list describes every benchmark', () => {
   const { status, stdout } = bench('--list')
 
   is(status, 0)
-  for (const name of ['core', 'memory', 'replica', 'transport']) {
+  for (const name of ['memory', 'replica', 'tables', 'transport']) {
     match(stdout, new RegExp(`^${name}: .+`, 'm'))
   }
 })

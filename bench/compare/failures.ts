@@ -7,7 +7,6 @@ import type { Row } from '../../scripts/bench/bench.ts'
 import { medianRow, ratioRow } from '../support/results.ts'
 import { etcd } from '../support/servers/etcd.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
-import { zookeeper } from '../support/servers/zookeeper.ts'
 import { Installation } from './installation.ts'
 import type { Run } from './run.ts'
 import { systemEntries } from './workloads.ts'
@@ -42,7 +41,7 @@ export async function measureFailures(run: Run): Promise<Row[]> {
     const ringOnly = await measureLeaderCrash(run, shipped, { blocksDirectChannel: true })
     ringCatchUpS.push(ringOnly.catchUpS)
 
-    for (const [name, system] of systemEntries<ServerSystem>({ client: shipped, etcd, zookeeper })) {
+    for (const [name, system] of systemEntries<ServerSystem>({ client: shipped, etcd })) {
       const { failoverS, rejoinS, catchUpS } = await measureLeaderCrash(run, system)
       results.add(name, 'fail_over_s', failoverS)
       results.add(name, 'rejoin_s', rejoinS)

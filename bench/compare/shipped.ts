@@ -38,7 +38,6 @@ export async function buildShipped(folder: string): Promise<Shipped> {
   const cli: CommandLine = ['env', ...environment, launcherPath]
   return {
     name: 'quorate',
-    packages: [],
     cli,
     runtime: ['env', ...environment, join(installDir, 'node/bin/node'), ...runtimeOptions],
     prepare: (_node, _nodes, nodeFolder) => [...cli, 'serve', ...serverOptions(nodeFolder)],
@@ -104,7 +103,6 @@ export function selfDrivenSystem(
 
   return {
     name: 'quorate',
-    packages: [],
 
     prepare(node, nodes, folder) {
       const commandLine: CommandLine = [...application, ...listOptions(node, nodes), join(folder, 'storage')]

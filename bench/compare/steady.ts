@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { servicePort } from '../support/clients/quorate.ts'
 import { compile } from '../support/compile.ts'
 import { etcd, clientPort as etcdPort } from '../support/servers/etcd.ts'
-import { zookeeper } from '../support/servers/zookeeper.ts'
 import { startGoClient } from './go-client.ts'
 import { Installation } from './installation.ts'
 import type { Run } from './run.ts'
@@ -63,15 +62,14 @@ export async function measureStores(run: Run): Promise<void> {
   const workloads = selectWorkloads(run, storeWorkloads)
   if (workloads.length === 0 && !run.selects('memory_mb')) return
 
-  progress('Starting Quorate, etcd and ZooKeeper ...')
+  progress('Starting Quorate and etcd ...')
   await using quorate = await Installation.start(shipped, join(folder, 'quorate'))
   await using embedded = await Installation.start(embeddedSystem(shipped), join(folder, 'embedded'))
   await using etcdInstallation = await Installation.start(etcd, join(folder, 'etcd'))
-  await using zookeeperInstallation = await Installation.start(zookeeper, join(folder, 'zookeeper'))
 
   progress(`Putting ${effort.keys} keys, and warming up ...`)
   const warmUpCommand = `write 1 ${3 * effort.warmUpMs}`
-  const stores = { client: quorate, etcd: etcdInstallation, zookeeper: zookeeperInstallation }
+  const stores = { client: quorate, etcd: etcdInstallation }
   for (const [name, store] of systemEntries<Installation>(stores)) {
     await store.client.call(`putKeys ${effort.keys}`)
     results.add(name, 'memory_mb', store.readMemoryMb())
@@ -86,7 +84,6 @@ export async function measureStores(run: Run): Promise<void> {
     grpc,
     embedded: defaultTarget(embedded),
     etcd: await startGrpcTargetWithWriter(run, etcdInstallation, etcdPort),
-    zookeeper: defaultTarget(zookeeperInstallation),
   }
 
   for (const workload of workloads) {

@@ -10,7 +10,6 @@ export const systemTitles = {
   tuned: 'Quorate, tuned Corosync',
   untuned: 'Quorate, untuned Corosync',
   etcd: 'etcd',
-  zookeeper: 'ZooKeeper',
 } as const
 
 export type SystemName = keyof typeof systemTitles
@@ -62,7 +61,7 @@ export const backgroundPutsPerSecond = 1000
 const clientAndEtcd = ['client', 'etcd'] as const
 const withEmbedded = [...clientAndEtcd, 'embedded'] as const
 const withGrpc = [...clientAndEtcd, 'grpc'] as const
-const allStores = [...withGrpc, 'embedded', 'zookeeper'] as const
+const allStores = [...withGrpc, 'embedded'] as const
 const logicSystems = ['etcd', 'client', 'embedded'] as const
 const pinnedSystems = ['tuned', 'untuned'] as const
 
@@ -306,7 +305,7 @@ export interface ResultTable {
   readonly isMinor?: true
 }
 
-const products = ['client', 'grpc', 'embedded', 'etcd', 'zookeeper'] as const
+const products = ['client', 'grpc', 'embedded', 'etcd'] as const
 
 export const resultTables: readonly ResultTable[] = [
   {

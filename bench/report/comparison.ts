@@ -1,4 +1,4 @@
-// The report's tables and plot for the comparison of our services with etcd and ZooKeeper.
+// The report's tables and plot for the comparison of our services with etcd.
 
 import { ratioRowName, rowName } from '../compare/rows.ts'
 import {
@@ -134,7 +134,7 @@ function formatNotes(rows: RowsByName): string {
   const lowestRate = formatNumber(Math.min(...backgroundRates))
   const offeredRate = formatNumber(backgroundPutsPerSecond)
 
-  const transfers = (['client', 'etcd', 'zookeeper'] as const).map(
+  const transfers = (['client', 'etcd'] as const).map(
     (system) => `${systemTitles[system]}: ${formatTransferTime(rows, system)}`,
   )
 

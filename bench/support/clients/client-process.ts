@@ -1,4 +1,4 @@
-// The process that puts load on etcd, ZooKeeper or Quorate, from a node that runs no server. Most commands go
+// The process that puts load on etcd or Quorate, from a node that runs no server. Most commands go
 // to the leader, so that no server has to forward requests.
 //
 // Usage: client-process.ts SYSTEM ADDRESS...
@@ -10,11 +10,9 @@ import type { ClientDriver } from './client.ts'
 import { etcdDriver } from './etcd.ts'
 import { fill, hotKey, putKeys, randomKey, smallValue, untilRecovered, untilUpToDate } from './loads.ts'
 import { quorateDriver } from './quorate.ts'
-import { zookeeperDriver } from './zookeeper.ts'
 
 const drivers: Readonly<Record<string, ClientDriver>> = {
   etcd: etcdDriver,
-  zookeeper: zookeeperDriver,
   quorate: quorateDriver,
 }
 

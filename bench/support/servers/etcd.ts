@@ -11,7 +11,6 @@ const peerPort = 2380
 
 export const etcd: ServerSystem = {
   name: 'etcd',
-  packages: [],
 
   prepare({ id, address }, nodes, folder) {
     const members = nodes.map((node) => `node${node.id}=${peerUrl(node.address)}`)

@@ -20,9 +20,6 @@ import {
 export interface ServerSystem {
   readonly name: string
 
-  /** Debian packages that the system needs. */
-  readonly packages: readonly string[]
-
   /** Writes a server's configuration into `folder`, and returns the command line that runs the server. */
   prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): CommandLine
 
