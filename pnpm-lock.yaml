@@ -47,7 +47,7 @@ importers:
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
       '@quorate/client':
         specifier: workspace:*
-        version: link:packages/client
+        version: link:services/client
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:packages/cmap-config
@@ -71,13 +71,13 @@ importers:
         version: link:services/locks
       '@quorate/page':
         specifier: workspace:*
-        version: link:packages/page
+        version: link:services/page
       '@quorate/privileged':
         specifier: workspace:*
         version: link:services/privileged
       '@quorate/server':
         specifier: workspace:*
-        version: link:packages/server
+        version: link:services/server
       '@quorate/storage':
         specifier: workspace:*
         version: link:packages/storage
@@ -287,18 +287,6 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
-  packages/client:
-    dependencies:
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../lease
-      '@quorate/util':
-        specifier: workspace:*
-        version: link:../util
-      eventsource-parser:
-        specifier: 3.1.1
-        version: 3.1.1
-
   packages/cmap-config:
     dependencies:
       '@quorate/core':
@@ -378,7 +366,102 @@ importers:
         specifier: workspace:*
         version: link:../util
 
-  packages/page:
+  packages/storage:
+    dependencies:
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+
+  packages/testkit:
+    dependencies:
+      '@commander-js/extra-typings':
+        specifier: 14.0.0
+        version: 14.0.0(commander@14.0.3)
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+      commander:
+        specifier: 14.0.3
+        version: 14.0.3
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      tsx:
+        specifier: 4.23.15
+        version: 4.23.15
+    devDependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../../services/client
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../../services/server
+
+  packages/util: {}
+
+  services/client:
+    dependencies:
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../../packages/util
+      eventsource-parser:
+        specifier: 3.1.1
+        version: 3.1.1
+
+  services/jobs:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/locks':
+        specifier: workspace:*
+        version: link:../locks
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:../privileged
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../server
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+    devDependencies:
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  services/locks:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../server
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+    devDependencies:
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  services/page:
     devDependencies:
       '@codemirror/commands':
         specifier: 6.11.2
@@ -409,7 +492,7 @@ importers:
         version: link:../client
       '@quorate/core':
         specifier: workspace:*
-        version: link:../core
+        version: link:../../packages/core
       anser:
         specifier: 2.4.0
         version: 2.4.0
@@ -426,7 +509,59 @@ importers:
         specifier: 1.6.32
         version: 1.6.32
 
-  packages/server:
+  services/privileged:
+    dependencies:
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+
+  services/quorate:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../../packages/corosync-ffi
+      '@quorate/jobs':
+        specifier: workspace:*
+        version: link:../jobs
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/locks':
+        specifier: workspace:*
+        version: link:../locks
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:../privileged
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../server
+      '@quorate/storage':
+        specifier: workspace:*
+        version: link:../../packages/storage
+      '@quorate/store':
+        specifier: workspace:*
+        version: link:../store
+      diff:
+        specifier: 9.0.0
+        version: 9.0.0
+      tsx:
+        specifier: 4.23.15
+        version: 4.23.15
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+    devDependencies:
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  services/server:
     dependencies:
       '@commander-js/extra-typings':
         specifier: 14.0.0
@@ -448,22 +583,22 @@ importers:
         version: link:../client
       '@quorate/cmap-config':
         specifier: workspace:*
-        version: link:../cmap-config
+        version: link:../../packages/cmap-config
       '@quorate/core':
         specifier: workspace:*
-        version: link:../core
+        version: link:../../packages/core
       '@quorate/corosync-ffi':
         specifier: workspace:*
-        version: link:../corosync-ffi
+        version: link:../../packages/corosync-ffi
       '@quorate/cpg-transport':
         specifier: workspace:*
-        version: link:../cpg-transport
+        version: link:../../packages/cpg-transport
       '@quorate/page':
         specifier: workspace:*
         version: link:../page
       '@quorate/storage':
         specifier: workspace:*
-        version: link:../storage
+        version: link:../../packages/storage
       asn1js:
         specifier: ^4.1.0
         version: 4.1.0
@@ -508,152 +643,17 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
-  packages/storage:
-    dependencies:
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-
-  packages/testkit:
-    dependencies:
-      '@commander-js/extra-typings':
-        specifier: 14.0.0
-        version: 14.0.0(commander@14.0.3)
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-      commander:
-        specifier: 14.0.3
-        version: 14.0.3
-      pino:
-        specifier: 10.4.0
-        version: 10.4.0
-      tsx:
-        specifier: 4.23.15
-        version: 4.23.15
-    devDependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../client
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../server
-
-  packages/util: {}
-
-  services/jobs:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../../packages/client
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      '@quorate/locks':
-        specifier: workspace:*
-        version: link:../locks
-      '@quorate/privileged':
-        specifier: workspace:*
-        version: link:../privileged
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../../packages/server
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
-    devDependencies:
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  services/locks:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../../packages/client
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../../packages/server
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
-    devDependencies:
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  services/privileged:
-    dependencies:
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-
-  services/quorate:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../../packages/client
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/corosync-ffi':
-        specifier: workspace:*
-        version: link:../../packages/corosync-ffi
-      '@quorate/jobs':
-        specifier: workspace:*
-        version: link:../jobs
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      '@quorate/locks':
-        specifier: workspace:*
-        version: link:../locks
-      '@quorate/privileged':
-        specifier: workspace:*
-        version: link:../privileged
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../../packages/server
-      '@quorate/storage':
-        specifier: workspace:*
-        version: link:../../packages/storage
-      '@quorate/store':
-        specifier: workspace:*
-        version: link:../store
-      diff:
-        specifier: 9.0.0
-        version: 9.0.0
-      tsx:
-        specifier: 4.23.15
-        version: 4.23.15
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
-    devDependencies:
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
   services/store:
     dependencies:
       '@quorate/client':
         specifier: workspace:*
-        version: link:../../packages/client
+        version: link:../client
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
       '@quorate/server':
         specifier: workspace:*
-        version: link:../../packages/server
+        version: link:../server
       fastify:
         specifier: 5.12.8
         version: 5.12.8

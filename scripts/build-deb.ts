@@ -71,7 +71,7 @@ export async function installNode(source: string): Promise<void> {
  * temporary file.
  */
 async function bundle(folder: string): Promise<void> {
-  await run(tool('vite'), ['build', 'packages/page'])
+  await run(tool('vite'), ['build', 'services/page'])
 
   await build({
     root: cliFolder,
@@ -90,7 +90,7 @@ async function bundle(folder: string): Promise<void> {
   })
 
   // The bundler sees the web page only as a string, and so misses the licences of its libraries.
-  copyFileSync(join(root, 'packages/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
+  copyFileSync(join(root, 'services/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
   copyFileSync(join(cliFolder, 'package.json'), join(folder, 'package.json'))
 
   const koffi = realpathSync(join(root, 'packages/corosync-ffi/node_modules/koffi'))

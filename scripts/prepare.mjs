@@ -63,7 +63,7 @@ showProgress('Quorate: compiling the packages ...')
 runTool('tsc', '-b', 'tsconfig.build.json', '--noCheck')
 
 showProgress('Quorate: building the web page ...')
-runTool('vite', 'build', 'packages/page', '--logLevel', 'warn')
+runTool('vite', 'build', 'services/page', '--logLevel', 'warn')
 
 rmSync(copiesFolder, { recursive: true, force: true })
 for (const folder of packageFolders()) copyPackage(folder)

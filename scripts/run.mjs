@@ -27,7 +27,7 @@ const scripts = {
   'package:deb': 'scripts/package-deb.ts',
 }
 
-const buildPage = ['vite', 'build', 'packages/page', '--logLevel', 'warn']
+const buildPage = ['vite', 'build', 'services/page', '--logLevel', 'warn']
 const tools = {
   fix: [['biome', 'check', '--write']],
   build: [['tsc', '-b', 'tsconfig.build.json'], buildPage],

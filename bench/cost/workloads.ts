@@ -1,15 +1,16 @@
 // The calls whose cost is measured. They use only the public API of a build, which may be another commit's.
 
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** The entry points that a workload needs, by their package's folder. */
+/** The entry points that a workload needs, by their package's name. */
 interface Packages {
-  'packages/core': typeof import('@quorate/core')
-  'packages/client': typeof import('@quorate/client')
-  'packages/server': typeof import('@quorate/server')
-  'services/locks': typeof import('@quorate/locks')
-  'services/store': typeof import('@quorate/store')
+  '@quorate/core': typeof import('@quorate/core')
+  '@quorate/client': typeof import('@quorate/client')
+  '@quorate/server': typeof import('@quorate/server')
+  '@quorate/locks': typeof import('@quorate/locks')
+  '@quorate/store': typeof import('@quorate/store')
 }
 
 /** Makes one call on behalf of the caller with this index. */
@@ -27,9 +28,9 @@ const keys = 20_000
 export const workloads = {
   /** A client puts 100 bytes into the store. */
   async put(root: string): Promise<Call> {
-    const { DevGroup } = await load(root, 'packages/server')
-    const { StoreClient } = await load(root, 'packages/client')
-    const { storeService } = await load(root, 'services/store')
+    const { DevGroup } = await load(root, '@quorate/server')
+    const { StoreClient } = await load(root, '@quorate/client')
+    const { storeService } = await load(root, '@quorate/store')
 
     const group = await DevGroup.open(storeService, { log: null })
     const store = new StoreClient({ urls: [group.url(1)] })
@@ -40,9 +41,9 @@ export const workloads = {
 
   /** A client acquires a free lock and releases it. */
   async lock(root: string): Promise<Call> {
-    const { DevGroup } = await load(root, 'packages/server')
-    const { LockClient } = await load(root, 'packages/client')
-    const { lockService } = await load(root, 'services/locks')
+    const { DevGroup } = await load(root, '@quorate/server')
+    const { LockClient } = await load(root, '@quorate/client')
+    const { lockService } = await load(root, '@quorate/locks')
 
     const group = await DevGroup.open(lockService, { log: null })
     const locks = new LockClient({ urls: [group.url(1)] })
@@ -58,7 +59,7 @@ export const workloads = {
 
   /** An application submits 100 bytes to its embedded replica. */
   async command(root: string): Promise<Call> {
-    const { defineMachine, MemoryNetwork, openReplica } = await load(root, 'packages/core')
+    const { defineMachine, MemoryNetwork, openReplica } = await load(root, '@quorate/core')
     const machine = defineMachine({
       name: 'cost',
       version: 1,
@@ -82,6 +83,7 @@ export const workloads = {
 
 export type WorkloadName = keyof typeof workloads
 
-function load<Folder extends keyof Packages>(root: string, folder: Folder): Promise<Packages[Folder]> {
-  return import(pathToFileURL(join(root, folder, 'dist/index.js')).href)
+function load<Name extends keyof Packages>(root: string, name: Name): Promise<Packages[Name]> {
+  const path = createRequire(join(root, 'package.json')).resolve(name)
+  return import(pathToFileURL(path).href)
 }

@@ -36,7 +36,7 @@ test('every publicly exported value appears as code in a guide or README', async
 })
 
 test("the server's main entry point exports at most 40 names", () => {
-  ok(listExports('packages/server').length <= 40)
+  ok(listExports('services/server').length <= 40)
 })
 
 test.run()

@@ -7,7 +7,7 @@ import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 
-/** The layers of `packages/server/src`. Each may import only the layers after it. */
+/** The layers of `services/server/src`. Each may import only the layers after it. */
 const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
 
 /**
@@ -48,14 +48,14 @@ const findImports = (isForbidden: (path: string, imported: string) => boolean): 
 
 /** Returns the position of a file's layer in `serverLayers`, or -1 if it belongs to none. */
 const findLayer = (path: string): number =>
-  serverLayers.findIndex((layer) => path.startsWith(`packages/server/src/${layer}/`))
+  serverLayers.findIndex((layer) => path.startsWith(`services/server/src/${layer}/`))
 
 function breaksServerLayers(path: string, imported: string): boolean {
   const layer = findLayer(path)
   if (layer === -1 || /\.test(-support)?\.ts$/.test(path)) return false
 
   // The entry points export all layers, so only the top layer may import them.
-  if (/^packages\/server\/src\/(index|http|internal)\.ts$/.test(imported)) return layer > 0
+  if (/^services\/server\/src\/(index|http|internal)\.ts$/.test(imported)) return layer > 0
   if (/^(fastify|@fastify\/)/.test(imported)) return layer > serverLayers.indexOf('adapters')
 
   const importedLayer = findLayer(imported)
@@ -67,7 +67,7 @@ test('a layer of the server imports only lower layers, and no layer below the ad
 })
 
 test('the layer check distinguishes upward from downward imports', () => {
-  const server = 'packages/server/src'
+  const server = 'services/server/src'
 
   for (const [imported, isForbidden] of [
     [`${server}/adapters/http/app.ts`, true],

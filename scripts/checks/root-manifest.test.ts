@@ -26,7 +26,7 @@ test('the root depends on each package and on its dependencies, and on nothing e
 test('the root names what the page is built from', () => {
   const installed = { ...workspace.dependencies, ...workspace.devDependencies }
 
-  for (const [name, version] of listForeign(readManifest('packages/page').devDependencies)) {
+  for (const [name, version] of listForeign(readManifest('services/page').devDependencies)) {
     is(installed[name], version, name)
   }
 })

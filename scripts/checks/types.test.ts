@@ -6,7 +6,7 @@ test('the whole workspace type-checks', async () => {
 })
 
 test('the web pages type-check', async () => {
-  for (const page of ['packages/page/app', 'examples/seats/page']) await run(tool('tsc'), ['-p', page])
+  for (const page of ['services/page/app', 'examples/seats/page']) await run(tool('tsc'), ['-p', page])
 })
 
 test("`npm run build` can emit each file's declarations in isolation", async () => {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { readPaths } from '@quorate/test-support/openapi'
 import { root } from '@quorate/test-support/workspace'
 
-export const clientTypesPath = 'packages/client/src/types.ts'
+export const clientTypesPath = 'services/client/src/types.ts'
 
 const commentWidth = 112
 const methodIndent = 4

@@ -1,7 +1,7 @@
 // The meanings of the error codes that no type lists. errors.ts finds these codes in the sources, and fails
 // if this file lacks one or has one too many.
 
-/** Codes of `RequestError`, and of the other responses in packages/server/src/dispatch/failures.ts. */
+/** Codes of `RequestError`, and of the other responses in services/server/src/dispatch/failures.ts. */
 export const responseMeanings: Readonly<Record<string, string>> = {
   'result-compacted': 'The request was applied, but a compaction dropped what its response needs.',
   'authenticate-failed':

@@ -49,7 +49,7 @@ ${formatRejections('jobs')}
 
 ## Clients
 
-[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
+[The clients](../../services/client/README.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
 
 ${formatClientErrors()}
 
@@ -63,7 +63,7 @@ ${formatReplicaErrors()}`
 
 function formatResponses(): string {
   const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
-  const found = [...(readSources('packages/server') + readSources('services')).matchAll(pattern)]
+  const found = [...readSources('services').matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
 
@@ -85,7 +85,7 @@ function readUnion(name: string): string {
 function formatOutages(): string {
   const sources =
     readUnion('Obstacle') +
-    readFileSync(join(root, 'packages/server/src/admin/status/operator-messages.ts'), 'utf8')
+    readFileSync(join(root, 'services/server/src/admin/status/operator-messages.ts'), 'utf8')
 
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(checkAndSortMeanings(codes, outageMeanings))
@@ -104,7 +104,7 @@ function formatRejections(service: string): string {
 }
 
 function formatClientErrors(): string {
-  const found = readSources('packages/client/src').matchAll(/new ServiceError\(\s*'([\w-]+)'/g)
+  const found = readSources('services/client/src').matchAll(/new ServiceError\(\s*'([\w-]+)'/g)
   const codes = [...found].map(([, code = '']) => code)
   return formatMeanings(checkAndSortMeanings(codes, clientMeanings))
 }

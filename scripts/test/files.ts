@@ -108,7 +108,7 @@ export function formBatches(files: readonly string[]): string[][] {
 function chooseBatchKey(file: string): string {
   if (needsOwnProcess(file)) return file
 
-  const depth = file.startsWith('packages/') ? 2 : 1
+  const depth = /^(packages|services)\//.test(file) ? 2 : 1
   return file.split('/', depth).join('/')
 }
 

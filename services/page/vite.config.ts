@@ -5,7 +5,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultClientConditions, defineConfig, type Plugin } from 'vite'
 
-/** The node that serves the page's requests during `npx vite packages/page`. */
+/** The node that serves the page's requests during `npx vite services/page`. */
 const proxyTarget = process.env['QUORATE_URL'] ?? 'http://127.0.0.1:8090'
 
 const contentTypes: Readonly<Record<string, string>> = {

@@ -6,9 +6,9 @@ import { StoreClient } from '@quorate/client'
 import { waitForValue } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, match, not, ok } from 'uvu/assert'
-// biome-ignore lint/style/noRestrictedImports: without systemd, the CLI cannot ask a running node before a reset
-import { explainUnconfirmedReset } from '../../packages/server/src/cli/commands/recovery/reset.ts'
 import { timeouts } from '../../services/quorate/src/program.test-support.ts'
+// biome-ignore lint/style/noRestrictedImports: without systemd, the CLI cannot ask a running node before a reset
+import { explainUnconfirmedReset } from '../../services/server/src/cli/commands/recovery/reset.ts'
 import { quorate } from './hosts.test-support.ts'
 import { Services } from './services.test-support.ts'
 

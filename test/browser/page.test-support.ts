@@ -52,7 +52,7 @@ export function browserSuite<Context extends BrowserSuiteContext = BrowserSuiteC
   }
 
   suite.before(async (context) => {
-    await build({ root: 'packages/page', logLevel: 'warn' })
+    await build({ root: 'services/page', logLevel: 'warn' })
     context.browser = await chromium.launch({
       executablePath: chromiumPath,
       args: [...chromiumArgs, ...args],

@@ -2,17 +2,15 @@
 // needs Corosync's client libraries. If one is missing, the error names the package to install.
 
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 
-const packages = fileURLToPath(new URL('../../packages', import.meta.url))
-
 /** Import specifiers of all packages, such as `@quorate/core/contracts`. Only bundlers use `./bundle`. */
-const entryPoints = readdirSync(packages).flatMap((folder) => {
-  const { name, exports } = JSON.parse(readFileSync(join(packages, folder, 'package.json'), 'utf8'))
+const entryPoints = packageFolders.flatMap((folder) => {
+  const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
   return Object.keys(exports)
     .filter((path) => path !== './bundle')
     .map((path) => `${name}${path.slice(1)}`)

@@ -147,7 +147,7 @@ test('an old Node.js gets advice instead of a SyntaxError', async () => {
     const { status, stderr } = spawnSync(node, [bundlePath, '--help'], { env, encoding: 'utf8' })
     is(status, 1)
 
-    const { engines } = JSON.parse(readFileSync(join(root, 'packages/server/package.json'), 'utf8'))
+    const { engines } = JSON.parse(readFileSync(join(root, 'services/server/package.json'), 'utf8'))
     match(stderr, `needs Node.js ${engines.node.slice(2)} or newer, but ${node} is v${version}`)
   }
 })

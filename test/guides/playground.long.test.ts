@@ -72,7 +72,7 @@ async function browse(address: string, visit: (page: Page) => Promise<void>): Pr
     return console.log('The tour is skipped. It needs a browser: apt-get install chromium.')
   }
 
-  await build({ root: 'packages/page', logLevel: 'warn' })
+  await build({ root: 'services/page', logLevel: 'warn' })
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
 
   try {

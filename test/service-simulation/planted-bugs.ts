@@ -9,8 +9,8 @@ interface PlantedBug extends Omit<SeededFault, 'scenario'> {
   readonly report: RegExp
 }
 
-const client = 'packages/client/src'
-const dispatch = 'packages/server/src/dispatch'
+const client = 'services/client/src'
+const dispatch = 'services/server/src/dispatch'
 
 export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'query-skips-read': {
@@ -73,7 +73,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     report: /other rows than the recovered|The events have reported/,
     fault: 'Watches and events continue from a position in a log that a recovery has replaced.',
     changes: [
-      { file: 'packages/server/src/service/waits.ts', text: 'this.#replica.history.id', becomes: '0' },
+      { file: 'services/server/src/service/waits.ts', text: 'this.#replica.history.id', becomes: '0' },
     ],
   },
   'revision-survives-recovery': {
@@ -139,7 +139,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     report: /after a ban/,
     changes: [
       {
-        file: 'packages/server/src/access/logins.ts',
+        file: 'services/server/src/access/logins.ts',
         text: 'login.update(latest)',
         becomes: 'login.update(latest ?? identity)',
       },
@@ -150,7 +150,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     report: /after a move/,
     changes: [
       {
-        file: 'packages/server/src/access/logins.ts',
+        file: 'services/server/src/access/logins.ts',
         text: 'callerOf(latest), callerOf(this.identity)',
         becomes: 'callerOf(latest).name, callerOf(this.identity).name',
       },

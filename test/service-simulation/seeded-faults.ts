@@ -23,9 +23,9 @@ export interface SeededFault {
   readonly scenario: string
 }
 
-const base = 'packages/client/src/base'
+const base = 'services/client/src/base'
 const machine = 'packages/core/src/machine'
-const dispatch = 'packages/server/src/dispatch'
+const dispatch = 'services/server/src/dispatch'
 
 export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'forgets-lost-response': {
@@ -59,7 +59,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a running command gets its response although the group drops',
     changes: [
       {
-        file: 'packages/server/src/access/admission.ts',
+        file: 'services/server/src/access/admission.ts',
         text: 'hasExpired(current ?? holder)',
         becomes: 'current !== undefined && hasExpired(current)',
       },
@@ -68,13 +68,13 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'reopens-session-after-close': {
     fault: 'A waiting call keeps trying to open a session after its lock client has closed.',
     scenario: 'a closed lock client',
-    changes: [{ file: 'packages/client/src/locks/client.ts', text: 'this.#ownSession.stop()' }],
+    changes: [{ file: 'services/client/src/locks/client.ts', text: 'this.#ownSession.stop()' }],
   },
   'overtakes-withdrawal': {
     fault: "A lock request does not wait for the withdrawal of the session's previous request.",
     scenario: 'the next request for a lock waits',
     changes: [
-      { file: 'packages/client/src/locks/lock.ts', text: 'withdrawals.length > 0', becomes: 'false' },
+      { file: 'services/client/src/locks/lock.ts', text: 'withdrawals.length > 0', becomes: 'false' },
     ],
   },
   'trusts-keyless-rejection': {
@@ -128,7 +128,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'A node that hears nothing keeps its watches, and stays ready.',
     scenario: 'a node whose daemon hangs',
     changes: [
-      { file: 'packages/server/src/node/majority.ts', text: 'this.#silenceMs < limitMs', becomes: 'true' },
+      { file: 'services/server/src/node/majority.ts', text: 'this.#silenceMs < limitMs', becomes: 'true' },
     ],
   },
   'idleness-costs-the-majority': {
@@ -136,7 +136,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'idleness, a pause',
     changes: [
       {
-        file: 'packages/server/src/node/majority.ts',
+        file: 'services/server/src/node/majority.ts',
         text: 'this.#silenceMs >= probeAfterMs',
         becomes: 'false',
       },
@@ -147,7 +147,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'many cheap commands',
     changes: [
       {
-        file: 'packages/server/src/overload/command-window.ts',
+        file: 'services/server/src/overload/command-window.ts',
         text: 'let flow = ',
         becomes: "command = ''\n    let flow = ",
       },
@@ -158,7 +158,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a lock survives if a cheap',
     changes: [
       {
-        file: 'packages/server/src/overload/command-window.ts',
+        file: 'services/server/src/overload/command-window.ts',
         text: '{ client: 128, node: 512 }',
         becomes: '{ client: 1e9, node: 1e9 }',
       },
@@ -213,7 +213,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'Renewal attempts do not time out sooner as the lease approaches its expiry.',
     scenario: 'behind a balancer that does not notice',
     changes: [
-      { file: 'packages/client/src/locks/keep-alive.ts', text: 'sentAtMs + safeMs', becomes: 'Infinity' },
+      { file: 'services/client/src/locks/keep-alive.ts', text: 'sentAtMs + safeMs', becomes: 'Infinity' },
     ],
   },
   'takes-proxy-for-node': {
@@ -268,7 +268,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'a burst of costly commands',
     changes: [
       {
-        file: 'packages/server/src/overload/command-window.ts',
+        file: 'services/server/src/overload/command-window.ts',
         text: 'if (this.#backlog.size === 0 && !isAtLimit(client, flow)) {',
         becomes: 'this.#admit(flow); return null; if (false) {',
       },
@@ -279,7 +279,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'cheap commands get their share',
     changes: [
       {
-        file: 'packages/server/src/overload/command-window.ts',
+        file: 'services/server/src/overload/command-window.ts',
         text: 'client.creditMs -= flow.costMs',
         becomes: 'client.creditMs = 0',
       },
@@ -300,7 +300,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: "a lock's lease counts from",
     changes: [
       {
-        file: 'packages/client/src/locks/keep-alive.ts',
+        file: 'services/client/src/locks/keep-alive.ts',
         text: 'response.sentAtMs',
         becomes: 'performance.now()',
       },
@@ -320,7 +320,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'A session keeps its generation after a missing response.',
     scenario: 'a late copy of an abandoned acquire',
     changes: [
-      { file: 'packages/client/src/locks/commands.ts', text: 'generation + 1', becomes: 'generation' },
+      { file: 'services/client/src/locks/commands.ts', text: 'generation + 1', becomes: 'generation' },
     ],
   },
   'ignores-old-index-key': {
@@ -467,7 +467,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'if authenticate throws',
     changes: [
       {
-        file: 'packages/server/src/access/logins.ts',
+        file: 'services/server/src/access/logins.ts',
         text: 'authenticateUser(identity.source, token)',
         becomes: 'authenticateUser(identity.source, token).catch(() => null)',
       },

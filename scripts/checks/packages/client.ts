@@ -21,7 +21,7 @@ export const read = (key: string): Promise<KeyValue | null> => new StoreClient({
 export async function checkClient(tarballs: readonly string[], workspace: string): Promise<void> {
   const project = temporaryFolder('client-user')
   const names = await Promise.all(tarballs.map(async (tarball) => (await packedManifest(tarball)).name))
-  const needed = [...collectDependencies(join(workspace, 'packages/client'))]
+  const needed = [...collectDependencies(join(workspace, 'services/client'))]
   const files = await Promise.all(
     needed.map(([name, folder]) => tarballs[names.indexOf(name)] ?? pack(folder)),
   )

@@ -14,7 +14,7 @@ import { packageFolders, root } from '@quorate/test-support/workspace'
  */
 async function packPackages(workspace: string, folder: string, only = packageFolders): Promise<void> {
   await run(tool('tsc'), ['-b', ...only.map((path) => `${path}/tsconfig.build.json`)], workspace)
-  if (only.includes('packages/page')) await run(tool('vite'), ['build', 'packages/page'], workspace)
+  if (only.includes('services/page')) await run(tool('vite'), ['build', 'services/page'], workspace)
 
   mkdirSync(folder, { recursive: true })
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))

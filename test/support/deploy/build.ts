@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 // biome-ignore lint/style/noRestrictedImports: the package offers only the CLI, which cannot build from the sources
-import { buildService } from '../../../packages/server/src/cli/build/build.ts'
+import { buildService } from '../../../services/server/src/cli/build/build.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
 const outputFolder = temporaryFolder('build')

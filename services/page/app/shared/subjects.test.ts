@@ -7,7 +7,7 @@ import { equal, ok } from 'uvu/assert'
 import { findEventSubjects, findProblemSubjects, pageHints, type Subject } from './subjects.ts'
 
 const sources = [
-  'packages/server',
+  'services/server',
   'services/jobs',
   'services/locks',
   'services/store',

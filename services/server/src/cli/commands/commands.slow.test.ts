@@ -69,11 +69,10 @@ test('the help never points to a quorate command that the service has itself', a
 
 test('messages in shared code do not hard-code a quorate command', () => {
   const root = new URL('../../../../../', import.meta.url)
-  const packages = ['client/src', 'core/src', 'page/app', 'server/src', 'storage/src'].map(
-    (path) => `packages/${path}/`,
-  )
+  const packages = ['core', 'storage'].map((name) => `packages/${name}/src/`)
+  const services = ['client', 'jobs', 'locks', 'server', 'store'].map((name) => `services/${name}/src/`)
 
-  const files = [...packages, ...['jobs', 'locks', 'store'].map((name) => `services/${name}/src/`)]
+  const files = [...packages, ...services, 'services/page/app/']
     .flatMap((directory) =>
       readdirSync(new URL(directory, root), { recursive: true }).map((file) => directory + file),
     )
