@@ -1,5 +1,5 @@
 // Compares Quorate, as its Debian package runs it, with etcd.
-// docs/guides/performance.md explains the workloads.
+// docs/reference/performance.md explains the workloads.
 
 import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
 import { prepareBuilds, readBuildVersions } from './compare/builds.ts'

@@ -1,5 +1,5 @@
 // Compares the embedded replica with hashicorp/raft and its BoltDB log. Both run the same application, in
-// which callers inside one of the three processes put a small value. docs/guides/performance.md explains the
+// which callers inside one of the three processes put a small value. docs/reference/performance.md explains the
 // set-up.
 
 import { join } from 'node:path'

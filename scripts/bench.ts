@@ -9,7 +9,7 @@ import { formatTable, formatVersions, hostVersions } from './bench/table.ts'
 import { findProblems, readThresholds, type Thresholds } from './bench/thresholds.ts'
 import { installCorosync } from './install-packages.ts'
 
-const cli = createCli('npm run bench --', 'Measures Quorate. docs/guides/performance.md has the results.')
+const cli = createCli('npm run bench --', 'Measures Quorate. docs/reference/performance.md has the results.')
   .argument('[name]', 'the benchmark to run; --list shows all')
   .option('--list', 'lists the benchmarks, and what they measure')
   .option('--quick', 'measures briefly, with rougher results')

@@ -53,7 +53,7 @@ await storage.close()
 const project = temporaryFolder('embed')
 
 test('npm run embed installs a working replica without the server or zod', async () => {
-  match(readFileSync(join(root, 'docs/guides/packages.md'), 'utf8'), '`npm run embed -- ../app`')
+  match(readFileSync(join(root, 'docs/start/install.md'), 'utf8'), '`npm run embed -- ../app`')
 
   const embed = ['run', 'embed', '--', project]
 

@@ -1,4 +1,4 @@
-// `npm run simulate`: runs the protocol in simulated clusters with faults. See docs/internals/simulation.md.
+// `npm run simulate`: runs the protocol in simulated clusters with faults. See docs/internals/fault-testing.md.
 
 import { availableParallelism } from 'node:os'
 import { createCli, main, Option, UsageError, wholeNumber } from '@quorate/server/internal/command-line'

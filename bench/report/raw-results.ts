@@ -14,8 +14,8 @@ export interface RawResults extends BenchResult {
 export type RowsByName = ReadonlyMap<string, Row>
 
 export const resultsFolder = 'docs/performance'
-export const guidePath = 'docs/guides/performance.md'
-export const detailsPath = 'docs/guides/performance-details.md'
+export const guidePath = 'docs/reference/performance.md'
+export const detailsPath = 'docs/reference/performance-details.md'
 
 /** A report may change these, so that several benchmarks in a row can measure the same commit. */
 const reportPaths = [resultsFolder, guidePath, detailsPath, 'README.md']

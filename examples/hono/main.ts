@@ -1,4 +1,4 @@
-// A web application with a lock, a live configuration value and a cron job. See docs/guides/application.md.
+// A web application with a lock, a live configuration value and a cron job. See docs/services/application.md.
 //
 //   npm run example -- hono --dev
 

@@ -81,7 +81,7 @@ export interface Bench {
   readonly parts?: readonly string[]
 
   /**
-   * Titles of the rows that docs/guides/performance.md lists, by the rows' names. The title of a ratio names
+   * Titles of the rows that docs/reference/performance.md lists, by the rows' names. The title of a ratio names
    * its two operands, and their unit.
    */
   readonly published: Readonly<Record<string, string>>

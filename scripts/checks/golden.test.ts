@@ -1,4 +1,4 @@
-// Golden files are what a release has written, so they never change (docs/operations/compatibility.md).
+// Golden files are what a release has written, so they never change (docs/reference/compatibility.md).
 
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,7 +28,7 @@ test('every release in the changelog, and every format that we promise to open, 
   const releases = [...changelog.matchAll(/^## (\d\S*)/gm)].map(([, release = '']) => release)
 
   // A format without a release is named after its commit.
-  const compatibility = readFileSync(join(root, 'docs/operations/compatibility.md'), 'utf8')
+  const compatibility = readFileSync(join(root, 'docs/reference/compatibility.md'), 'utf8')
   const commits = [...compatibility.matchAll(/^\| \D+ \| `(\w+)` \|/gm)].map(([, commit = '']) => commit)
 
   const missing = [...releases, ...commits]

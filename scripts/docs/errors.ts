@@ -22,7 +22,7 @@ such as a header to send or a field's place in the request, \`shortMessage\` has
 
 - **503** means that this request was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
-  [\`Idempotency-Key\`](../server/http.md#exactly-once).
+  [\`Idempotency-Key\`](http.md#exactly-once).
 - Both can also have a code of the [replica](#replicas), in lower case with hyphens: \`DeadlineExceeded\` becomes \`deadline-exceeded\`.
 - The rejections of your machine have the status 409.
 
@@ -31,7 +31,7 @@ ${formatResponses()}
 ### Outages
 
 These codes say why a node cannot commit. \`/healthz\` sends them with the status 503.
-[Incidents](../operations/incidents.md) says what to do.
+[Incidents](../operate/incidents.md) says what to do.
 
 ${formatOutages()}
 
@@ -49,14 +49,14 @@ ${formatRejections('jobs')}
 
 ## Clients
 
-[The clients](../../services/client/README.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
+[The clients](../services/clients.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
 
 ${formatClientErrors()}
 
 ## Replicas
 
 \`@quorate/core\` and \`@quorate/storage\` throw a \`QuorateError\`. Other pages say what to do at errors of [the
-disk](../operations/incidents.md#a-disk-fails-or-the-data-directory-does-not-open) and of [Corosync](../internals/corosync.md#errors).
+disk](../operate/incidents.md#a-disk-fails-or-the-data-directory-does-not-open) and of [Corosync](../internals/corosync.md#errors).
 
 ${formatReplicaErrors()}`
 }

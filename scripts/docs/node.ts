@@ -29,7 +29,7 @@ export async function describeSettings(url: string): Promise<string> {
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
-[Configuration](../guides/configuration.md) says how changes spread. Names with \`Ms\` are milliseconds.
+[Configuration](../framework/settings.md) says how changes spread. Names with \`Ms\` are milliseconds.
 Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operators need the
 [advanced settings](#advanced-settings-of-the-group).
 
@@ -43,7 +43,7 @@ function formatSettings(settings: readonly Setting[]): string[] {
 }
 
 function formatDefault({ name, default: value }: Setting): string {
-  if (name === 'limits.stateBytesMax') return '[by the heap](../core/memory.md#sizing)'
+  if (name === 'limits.stateBytesMax') return '[by the heap](limits.md#sizing)'
   if (typeof value !== 'number') return value === null ? '' : `\`${value}\``
 
   const mebibytes = value / 2 ** 20
@@ -73,7 +73,7 @@ export async function describeMetrics(
 
   return `# Metrics
 
-Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../operations/deploy.md#alerts) has the rules for
+Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../operate/deploy.md#alerts) has the rules for
 alerts.
 
 ## /metrics

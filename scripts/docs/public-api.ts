@@ -15,7 +15,7 @@ import {
 } from 'typescript/unstable/sync'
 import { wrapType } from './wrap-type.ts'
 
-/** Whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
+/** Whether docs/reference/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
 export const isPublic = (entryPoint: string): boolean =>
   !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged|util)\b|^quorate\b/.test(entryPoint)
 

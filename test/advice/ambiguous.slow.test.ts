@@ -1,4 +1,4 @@
-// Follows the advice for `ambiguous` in docs/operations/incidents.md. "When a majority must wait" in
+// Follows the advice for `ambiguous` in docs/operate/incidents.md. "When a majority must wait" in
 // docs/internals/safety.md explains this state. The last test covers survivors whose logs differ only in length.
 
 import { cpSync, renameSync } from 'node:fs'

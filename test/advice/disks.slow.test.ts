@@ -1,4 +1,4 @@
-// Follows the advice for damaged and lost data directories, most of which is in docs/operations/incidents.md.
+// Follows the advice for damaged and lost data directories, most of which is in docs/operate/incidents.md.
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

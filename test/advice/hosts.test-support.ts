@@ -1,5 +1,5 @@
 // The harness for tests that follow our recovery advice step by step, as an operator would. It runs replicas
-// with real data directories, and works on them with the real CLI. docs/internals/advice.md lists the advice.
+// with real data directories, and works on them with the real CLI. test/advice/README.md lists the advice.
 
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'
@@ -59,7 +59,7 @@ export async function resetDirectory(directory: string): Promise<string> {
   return JSON.parse(await quorate('reset', '--storage', directory, '--yes', '--json')).oldData
 }
 
-/** Chooses a data directory as "Find the newest data" in docs/operations/storage.md says. */
+/** Chooses a data directory as "Find the newest data" in docs/operate/backups.md says. */
 export async function findNewest(directories: readonly string[]): Promise<string> {
   const candidates = []
   for (const directory of directories) {

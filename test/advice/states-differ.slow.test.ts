@@ -1,4 +1,4 @@
-// Follows "The states differ" in docs/operations/incidents.md with the CLI.
+// Follows "The states differ" in docs/operate/incidents.md with the CLI.
 
 import { combineServices, DevGroup, defineService } from '@quorate/server'
 import { openStorage } from '@quorate/storage'

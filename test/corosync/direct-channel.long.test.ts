@@ -219,7 +219,7 @@ test('the channel can be blocked, delayed and cut while the ring works', async (
 test('members connect again after a partition', async () => {
   const [a, b] = await joinPair()
 
-  // A `prohibit` route would not partition the daemon, but hang it (docs/operations/incidents.md).
+  // A `prohibit` route would not partition the daemon, but hang it (docs/operate/incidents.md).
   await shell(1, 'ip -6 route add blackhole fd00::/120')
   await cluster.partition([[1], [2, 3]])
   for (const remote of [a, b]) {

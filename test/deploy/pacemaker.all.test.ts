@@ -1,5 +1,5 @@
 // Two hosts with Debian's Pacemaker, Corosync's default timeouts, and our two agents
-// (docs/operations/pacemaker.md). The fence agent asks this process to switch a host off, so the test decides
+// (docs/operate/two-hosts.md). The fence agent asks this process to switch a host off, so the test decides
 // when a fencing succeeds.
 
 import { type ChildProcess, execFileSync } from 'node:child_process'

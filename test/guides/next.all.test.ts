@@ -1,4 +1,4 @@
-// The recipe for Next.js in docs/guides/application.md, with the packages as a user installs them. It needs
+// The recipe for Next.js in docs/services/application.md, with the packages as a user installs them. It needs
 // the npm registry.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -25,7 +25,7 @@ function write(name: string, text: string): void {
 }
 
 test.before(async () => {
-  const guide = readFileSync(join(root, 'docs/guides/application.md'), 'utf8')
+  const guide = readFileSync(join(root, 'docs/services/application.md'), 'utf8')
   const files = [...guide.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)]
   is(files.length, 4)
 

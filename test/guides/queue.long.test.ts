@@ -1,4 +1,4 @@
-// The queue in docs/server/operations.md works as printed, even while the memory is full.
+// The queue in docs/services/write-a-service.md works as printed, even while the memory is full.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ interface Queue {
 }
 
 async function openQueue() {
-  const page = readFileSync(join(root, 'docs/server/operations.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/services/write-a-service.md'), 'utf8')
   const code = page.split(/^```(?:ts)?$/m).find((block) => block.includes("name: 'queue'")) as string
 
   const folder = temporaryFolder('queue')

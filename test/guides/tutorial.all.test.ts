@@ -1,4 +1,4 @@
-// Follows docs/guides/tutorial.md word for word: saves its files, runs its commands, and compares what they
+// Follows docs/start/tutorial.md word for word: saves its files, runs its commands, and compares what they
 // print. Its hosts have Debian 12, systemd and Quorate's package. Later tests cover the common mistakes and
 // failures of `install`.
 //
@@ -18,7 +18,7 @@ import { root } from '../support/workspace.ts'
 
 const test = hostSuite('the tutorial')
 
-const [beforeUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/tutorial.md'), 'utf8').split(
+const [beforeUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/start/tutorial.md'), 'utf8').split(
   '## 9. ',
 )
 const clone = join(temporaryFolder('tutorial'), 'quorate')

@@ -1,4 +1,4 @@
-// The first example of docs/core/versions.md, as printed, on a running node whose group switches versions.
+// The first example of docs/framework/versions.md, as printed, on a running node whose group switches versions.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -29,7 +29,7 @@ const switchAndAdd = `
   await replica.barrier()`
 
 test("the guide's subscription continues through the switch", async () => {
-  const page = readFileSync(join(root, 'docs/core/versions.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/framework/versions.md'), 'utf8')
   const [, example = ''] = page.split(/^```(?:ts)?$/m)
   const source = [
     openUpgradedReplica,

@@ -1,4 +1,4 @@
-// Checks every change to the group's settings against the numbered rules in docs/guides/configuration.md.
+// Checks every change to the group's settings against the numbered rules in docs/framework/settings.md.
 //
 // When an operator puts a value into a node's map (Corosync's CMAP), the test records it here as an offer.
 // The model then reads from the log which changes the group applied, and demands that a rule justifies each

@@ -1,4 +1,4 @@
-// A randomized test of the numbered rules in docs/guides/configuration.md, which say how the group's settings
+// A randomized test of the numbered rules in docs/framework/settings.md, which say how the group's settings
 // relate to each host's map and file (see rig.ts).
 //
 // A run alternates between two kinds of phase. A stormy phase mixes changes with faults, while the model

@@ -1,4 +1,4 @@
-// Regression tests for group settings. The rules are in docs/guides/configuration.md.
+// Regression tests for group settings. The rules are in docs/framework/settings.md.
 
 import { Random, VirtualProcess } from '@quorate/testkit/internal/simulation'
 import { test } from 'uvu'

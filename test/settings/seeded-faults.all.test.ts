@@ -1,4 +1,4 @@
-// The random test fails when any one rule of docs/guides/configuration.md is broken.
+// The random test fails when any one rule of docs/framework/settings.md is broken.
 
 import { pathToFileURL } from 'node:url'
 import { test } from 'uvu'

@@ -97,7 +97,7 @@ const defaultHints: Partial<Record<CorosyncErrorCode, string>> = {
   // Keep the line breaks in this command. Corosync neither reloads nor starts if `uidgid` is on one line.
   CS_ERR_ACCESS:
     'Only root and admitted users may use Corosync. Unless it runs in a sandbox, an admitted user can become ' +
-    'root, so first see "On an existing cluster" in docs/operations/deploy.md. To admit the user of the ' +
+    'root, so first see "On an existing cluster" in docs/operate/deploy.md. To admit the user of the ' +
     'Debian package, run "quorate cluster attach". To admit another user NAME, run as root: ' +
     "printf 'uidgid {\\n  uid: NAME\\n}\\n' > /etc/corosync/uidgid.d/NAME && corosync-cfgtool -R",
 

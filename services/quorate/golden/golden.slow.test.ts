@@ -1,4 +1,4 @@
-// This version must understand what each release has stored and sent (docs/operations/compatibility.md).
+// This version must understand what each release has stored and sent (docs/reference/compatibility.md).
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 // `npm run golden` records this version's golden files, which later versions must be able to read (see
-// docs/operations/compatibility.md). It creates a folder named after the version, containing:
+// docs/reference/compatibility.md). It creates a folder named after the version, containing:
 //
 // - storages.tar.gz: the data directories of three voters
 // - backup: a backup of their group

@@ -1,4 +1,4 @@
-// Follows "On a cluster" in docs/guides/application.md: the Hono example runs in the guide's unit. The hosts
+// Follows "On a cluster" in docs/services/application.md: the Hono example runs in the guide's unit. The hosts
 // lack Quorate's package, and their Corosync has its default timeouts.
 
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// Runs the commands of docs/operations/deploy.md, exactly as written, on hosts with Debian 12, its systemd,
+// Runs the commands of docs/operate/deploy.md, exactly as written, on hosts with Debian 12, its systemd,
 // and the Debian package. Each suite continues with the previous one's cluster, so their order matters.
 
 import './install.ts'

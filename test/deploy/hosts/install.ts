@@ -1,4 +1,4 @@
-// Follows docs/operations/deploy.md: installs three hosts, opens them to the network, and upgrades them.
+// Follows docs/operate/deploy.md: installs three hosts, opens them to the network, and upgrades them.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -86,7 +86,7 @@ test('without TLS, other hosts cannot connect, and a default job and `nobody` ge
 })
 
 test('section 2 has at most five commands', () => {
-  const page = readFileSync(join(root, 'docs/operations/deploy.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/operate/deploy.md'), 'utf8')
   const blocks = readBlocks(page.slice(page.indexOf('\n## 2.'), page.indexOf('\n## 3.')))
 
   const commands = blocks.flatMap(({ node, text }) => (node ? text.trim().split(/(?<!\\)\n/) : []))

@@ -25,7 +25,7 @@ const reactionMs = 30_000
 
 /**
  * For this time after a link has come up, knet multiplies its timeout (`KNET_LINK_PONG_TIMEOUT_BACKOFF`). If
- * it breaks earlier, `status` may be unable to name it, as docs/operations/incidents.md explains.
+ * it breaks earlier, `status` may be unable to name it, as docs/operate/incidents.md explains.
  */
 const knetBackoffMs = 10_000
 

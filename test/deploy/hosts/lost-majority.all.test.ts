@@ -1,4 +1,4 @@
-// Follows the procedures for `recover` and `reset` in docs/operations/incidents.md. Three hosts run Quorate
+// Follows the procedures for `recover` and `reset` in docs/operate/incidents.md. Three hosts run Quorate
 // and a user's service, with Corosync's default timeouts.
 
 import type { Status } from '@quorate/client'

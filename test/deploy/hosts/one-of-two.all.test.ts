@@ -1,5 +1,5 @@
 // Two hosts run under pcs with the `votequorum` policy, and one is left alone. Each test follows the advice
-// from Quorate or from docs/operations/pacemaker.md until both hosts vote again.
+// from Quorate or from docs/operate/two-hosts.md until both hosts vote again.
 
 import { is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'

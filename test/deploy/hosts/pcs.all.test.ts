@@ -29,7 +29,7 @@ test('the package installs every documentation page that its messages mention', 
   const pages = await host(1).run(
     "grep -rhoE 'docs/(operations|core|internals)/[a-z-]+[.]md' /usr/lib/quorate/dist | sort -u",
   )
-  match(pages, 'docs/operations/pacemaker.md')
+  match(pages, 'docs/operate/two-hosts.md')
 
   await host(1).run(`cd /usr/share/doc/quorate; ls ${pages.replaceAll('\n', ' ')}`)
 })

@@ -1,4 +1,4 @@
-// Follows docs/operations/pacemaker.md: chooses the policy on two hosts of a running cluster, changes it, and
+// Follows docs/operate/two-hosts.md: chooses the policy on two hosts of a running cluster, changes it, and
 // adds a third host.
 
 import type { Status } from '@quorate/client'

@@ -1,4 +1,4 @@
-// The quorum settings that docs/operations/cluster.md suggests.
+// The quorum settings that docs/operate/cluster.md suggests.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'

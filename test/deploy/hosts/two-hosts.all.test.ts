@@ -1,4 +1,4 @@
-// Maintenance of two hosts with pcs and the `votequorum` policy (docs/operations/pacemaker.md). It needs no
+// Maintenance of two hosts with pcs and the `votequorum` policy (docs/operate/two-hosts.md). It needs no
 // operator, and interrupts nothing on the other host.
 
 import { setTimeout as sleep } from 'node:timers/promises'

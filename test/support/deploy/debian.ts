@@ -1,9 +1,9 @@
-// Installs Debian 12 for a test host, on which the test then runs the commands of docs/operations/deploy.md.
+// Installs Debian 12 for a test host, on which the test then runs the commands of docs/operate/deploy.md.
 
 import { run } from '../tools.ts'
 import { home } from './host.ts'
 
-/** Packages that a host needs to boot, and to run the commands of docs/operations/deploy.md. */
+/** Packages that a host needs to boot, and to run the commands of docs/operate/deploy.md. */
 const basePackages = ['ca-certificates', 'curl', 'openssh-server', 'systemd-sysv']
 
 /**

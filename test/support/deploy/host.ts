@@ -1,4 +1,4 @@
-// A host as described in docs/operations/deploy.md: Debian with its own systemd. It runs as a systemd-nspawn
+// A host as described in docs/operate/deploy.md: Debian with its own systemd. It runs as a systemd-nspawn
 // container in the network namespace of a `ClusterNode`.
 
 import type { ChildProcess } from 'node:child_process'

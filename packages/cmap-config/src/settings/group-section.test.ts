@@ -1,5 +1,5 @@
 // A server creates its sections, then runs the service's `setup`, and only then lets them follow the map.
-// "Rule 4" refers to the numbered rules in docs/guides/configuration.md.
+// "Rule 4" refers to the numbered rules in docs/framework/settings.md.
 
 import { setImmediate } from 'node:timers/promises'
 import { defineMachine, MemoryDisk, MemoryNetwork, openReplica, type Replica } from '@quorate/core'

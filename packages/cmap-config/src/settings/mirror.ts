@@ -1,5 +1,5 @@
 // Writes the group's settings back into this node's map, so that `corosync-cmapctl` shows the values in force
-// on every node. This is rule 5 under "Which value wins" in docs/guides/configuration.md.
+// on every node. This is rule 5 under "Which value wins" in docs/framework/settings.md.
 
 import { CorosyncError } from '@quorate/corosync-ffi'
 import { type ConfigProblem, hideValues } from '../live-config/problems.ts'

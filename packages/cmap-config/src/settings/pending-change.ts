@@ -1,5 +1,5 @@
 // Decides what becomes of a pending change: a new value in this node's map that the group has not accepted
-// yet. "Rule N" refers to the list under "Which value wins" in docs/guides/configuration.md.
+// yet. "Rule N" refers to the list under "Which value wins" in docs/framework/settings.md.
 //
 // The hard part is that a map can lag behind the group, because its node was paused, stopped or cut off. The
 // group therefore counts the changes to each setting, and this node remembers what the count was when its map

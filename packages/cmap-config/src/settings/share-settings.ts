@@ -27,7 +27,7 @@ export interface SharedSettings extends AsyncDisposable {
  * Connects the `settings` of a replica's machine to this node's map. A change of `quorate.GROUP.NAME` on any
  * node becomes one command, so all replicas switch at the same log entry. Each node then writes the value
  * into its own map. The parts of a combined machine have the keys `quorate.GROUP.PART.NAME`.
- * docs/guides/configuration.md has the rules for reloads, restarts and bad values.
+ * docs/framework/settings.md has the rules for reloads, restarts and bad values.
  *
  * ```ts
  * await shareSettings(replica, await Cmap.open())

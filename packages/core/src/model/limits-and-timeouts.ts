@@ -111,7 +111,7 @@ export interface ReplicaLimits {
   /**
    * Once the state's estimated memory use reaches this size, commands can no longer add to it. The group uses
    * the lowest value among its voters (R10.11). The default is derived from the heap limit of this process:
-   * see docs/core/memory.md.
+   * see docs/reference/limits.md.
    */
   readonly stateBytesMax: number
 }

@@ -1,4 +1,4 @@
-// The group ids of the *prerelease*, the last format before 0.1.0 (docs/operations/compatibility.md). In place
+// The group ids of the *prerelease*, the last format before 0.1.0 (docs/reference/compatibility.md). In place
 // of a recovery, it had a forced round, which started a new *generation* of the group.
 //
 // Its VIEW entries cannot be rewritten, because they are hashed into the log's chain. A state whose last VIEW

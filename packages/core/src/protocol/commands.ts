@@ -4,7 +4,7 @@
 // Commands are numbered consecutively, so that the state machine can apply each exactly once and in order. A
 // command gets its number only when it is first sent, because withdrawing it earlier must not leave a gap
 // (R10.3). From then until its outcome is known, the command is open, and is resent if it gets lost with its
-// epoch. The process's session ensures that it is still applied only once. See docs/protocol/sessions.md.
+// epoch. The process's session ensures that it is still applied only once. See docs/protocol/state.md.
 
 import type { CommandsBody, EntryBody, Index } from '../model/entry.ts'
 import type { AppliedInput, InputOf } from './input.ts'

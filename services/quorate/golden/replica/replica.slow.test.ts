@@ -1,5 +1,5 @@
 // This version must open what the bare replicas of each release have stored, and replay it to the same state
-// (docs/operations/compatibility.md). If a test fails, change the code, and never the files or machine.ts.
+// (docs/reference/compatibility.md). If a test fails, change the code, and never the files or machine.ts.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

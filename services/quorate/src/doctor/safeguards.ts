@@ -78,7 +78,7 @@ export async function checkFencing(
     return warning(
       `Pacemaker cannot be asked for its alerts: ${failureReason(cib)}`,
       'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". ' +
-        'Three voters with the policy majority need no fencing: see docs/operations/pacemaker.md',
+        'Three voters with the policy majority need no fencing: see docs/operate/two-hosts.md',
     )
   }
 

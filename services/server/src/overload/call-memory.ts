@@ -17,7 +17,7 @@ import { type ClientKind, findKind, strangersShare } from './clients.ts'
 import { orderForEviction } from './eviction.ts'
 import { RunningCalls } from './running-calls.ts'
 
-/** An eighth of the heap. docs/core/memory.md says what the rest is for. */
+/** An eighth of the heap. docs/reference/limits.md says what the rest is for. */
 const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
 
 /** The fraction of the limit that calls can reserve. */

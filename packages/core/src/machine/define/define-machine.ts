@@ -313,7 +313,7 @@ export interface MachineDefinition<
    * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for
    * each change in Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and
    * changing it requires a new version. The values survive the switch without code in `migrate`. See
-   * docs/guides/configuration.md.
+   * docs/framework/settings.md.
    */
   readonly settings?: Settings & Schema
 

@@ -1,4 +1,4 @@
-// The members of the group and their sessions (docs/protocol/sessions.md). Both are added and removed only by
+// The members of the group and their sessions (docs/protocol/state.md). Both are added and removed only by
 // VIEW entries, which record a change of membership in the log, so they are the same on every replica.
 //
 // A session ensures that a process's commands are applied in order and at most once. The process numbers its

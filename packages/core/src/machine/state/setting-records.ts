@@ -1,6 +1,6 @@
 // For each setting, the group records in its metadata how often the setting has changed and where the last
 // change came from. The count works like a version in optimistic locking: a change that states the count it
-// expects is applied at most once, and can never undo a later change (docs/guides/configuration.md, rules 1
+// expects is applied at most once, and can never undo a later change (docs/framework/settings.md, rules 1
 // and 2).
 
 import type { MetadataRecords } from './metadata.ts'

@@ -3,7 +3,7 @@
 // An operator sends the request to one member, which waits for the new voters to catch up and then runs two
 // ordinary rounds. The first installs a joint epoch, in which a quorum needs a majority of both the old
 // voters (`nodeids`) and the new ones (`next`). Once that epoch has committed an entry, the second round
-// installs the new voters alone. See docs/protocol/voters.md.
+// installs the new voters alone. See docs/protocol/membership.md.
 
 import { sameBallot } from '../../model/ballot.ts'
 import { isMajority, sameNodes, type VoterSet } from '../../model/group.ts'

@@ -99,7 +99,7 @@ export function statesDiffer(outcome?: Outcome): QuorateError {
   return new QuorateError(
     'StatesDiffer',
     "The replicas' states differ, and no majority tells which is right, so commands and linearizable reads " +
-      'are rejected. Do not restart any replica yet. Follow "The states differ" in docs/operations/incidents.md',
+      'are rejected. Do not restart any replica yet. Follow "The states differ" in docs/operate/incidents.md',
     { outcome },
   )
 }
@@ -171,7 +171,7 @@ export function historyChanged(versions: Versions, { index, nodeVersion }: Store
       `If you changed a reducer, initial or limits, restore ${newVersionAdvice(versions.machine)}. ` +
       'If a majority still runs with this build, a reducer may not be deterministic: ' +
       'keep those nodes running, and start only this node with an empty data directory. ' +
-      'If it then diverges, follow "The states differ" in docs/operations/incidents.md. ' +
+      'If it then diverges, follow "The states differ" in docs/operate/incidents.md. ' +
       'If the old code is lost, or no node starts with it, follow "If you forget to raise the version" ' +
       `in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,
   )

@@ -3,7 +3,7 @@
 //
 // 1. Queued: it waits here because too many commands are open.
 // 2. Admitted: the protocol engine holds it under a request id, and it can still be withdrawn.
-// 3. Sent: it has a number in this replica's session (docs/protocol/sessions.md), and may be applied even if
+// 3. Sent: it has a number in this replica's session (docs/protocol/state.md), and may be applied even if
 //    the caller cancels.
 //
 // Admitted and sent commands are called open, and count toward the limits.

@@ -258,7 +258,7 @@ function checkNodeChanges({ add, remove, dryRun }: NodeChanges & { readonly dryR
 /** Explains why a change cannot succeed even after all members have caught up, or returns `null` (R5.39). */
 function findChangeProblem({ voters, view, epoch }: State, { from, to }: VoterChange): string | null {
   if (voters.policy === 'votequorum') {
-    return "a group with the policy 'votequorum' keeps its voters, unless it is recovered (docs/operations/pacemaker.md)"
+    return "a group with the policy 'votequorum' keeps its voters, unless it is recovered (docs/operate/two-hosts.md)"
   }
   if (to.length === 0) return 'no voter would be left. Add another node in the same change'
 

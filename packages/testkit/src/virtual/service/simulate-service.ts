@@ -18,7 +18,7 @@ import { ServiceCluster, type ServiceClusterOptions } from './service-cluster.ts
 
 /**
  * The failure detection times that result from `quorate cluster init`, from Corosync's defaults and from
- * `token: 10000` (see docs/operations/cluster.md). The first two are listed twice to make them more likely.
+ * `token: 10000` (see docs/operate/cluster.md). The first two are listed twice to make them more likely.
  */
 const failureDetectionsMs = [2_500, 2_500, 8_000, 8_000, 23_400]
 

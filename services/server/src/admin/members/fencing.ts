@@ -2,7 +2,7 @@
 // reset it (R5.22).
 //
 // Under the `votequorum` policy, a group that loses a voter may have to wait for this report, because the
-// voter could still be running on the other side of a partition. See docs/operations/pacemaker.md.
+// voter could still be running on the other side of a partition. See docs/operate/two-hosts.md.
 
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import type { FencingOutcome } from '@quorate/client'

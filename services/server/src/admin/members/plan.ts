@@ -1,7 +1,7 @@
 // Chooses the next automatic change to the voters, which autopilot.ts then carries out.
 //
 // The node list is the set of nodes in corosync.conf, and a standby is a node that has all the data but no
-// vote. docs/operations/cluster.md explains the rules to operators, under "Who votes".
+// vote. docs/operate/cluster.md explains the rules to operators, under "Who votes".
 
 import { z } from 'zod'
 

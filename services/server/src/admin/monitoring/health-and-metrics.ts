@@ -84,7 +84,7 @@ function checkNotHalted({ replica }: ServiceNode): void {
 
   const message =
     'The nodes have different states, and no majority tells which is right, so this node rejects commands. ' +
-    'Do not restart it yet. See "The states differ" in docs/operations/incidents.md'
+    'Do not restart it yet. See "The states differ" in docs/operate/incidents.md'
   throw new RequestError(503, 'states-differ', message)
 }
 

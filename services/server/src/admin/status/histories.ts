@@ -122,7 +122,7 @@ function describeDoubts({ old, doubtful }: Sides): string {
   )
   return (
     `. Node ${old.node} may lack confirmed writes of the old group, because ${reasons.join(', and ')}. ` +
-    'Start all nodes that you still have first, and compare their data (see "Find the newest data" in docs/operations/storage.md)'
+    'Start all nodes that you still have first, and compare their data (see "Find the newest data" in docs/operate/backups.md)'
   )
 }
 

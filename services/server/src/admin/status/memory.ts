@@ -1,5 +1,5 @@
 // Exports the memory usage of the replicated state as metrics, and warns before the state or a pool of
-// idempotency keys reaches its limit. See docs/core/memory.md.
+// idempotency keys reaches its limit. See docs/reference/limits.md.
 
 import { formatBytes } from '@quorate/client/internal'
 import type { StateMemory } from '@quorate/core'

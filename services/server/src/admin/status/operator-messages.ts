@@ -1,7 +1,7 @@
 // Explains to operators why a replica is unavailable, and what they can do about it.
 //
 // After each change in membership, the nodes hold a round to agree on how to continue. An obstacle is why
-// such a round failed. Some obstacles need a decision from the operator; see docs/operations/incidents.md.
+// such a round failed. Some obstacles need a decision from the operator; see docs/operate/incidents.md.
 
 import type { Problem } from '@quorate/client'
 import { type Explanation, formatBytes, formatExplanation } from '@quorate/client/internal'

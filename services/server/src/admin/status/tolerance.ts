@@ -70,5 +70,5 @@ function hasTiebreaker({ twoNode, device }: TiebreakerSettings): boolean {
 }
 
 function switchPolicyHint(policy: VoterSet['policy']): string {
-  return `restore a backup with "--policy ${policy}": see docs/operations/pacemaker.md`
+  return `restore a backup with "--policy ${policy}": see docs/operate/two-hosts.md`
 }

@@ -40,7 +40,7 @@ function* findMissingFencing(node: ServiceNode): Iterable<Finding> {
   yield {
     code: 'no-fencing',
     message: `The group survives no failure unattended, because no Pacemaker reports fenced hosts to this node. After a failure, it waits for "${cliName()} fenced --all"`,
-    hint: 'Use three voters with the policy majority, which needs no fencing. A host that serves a qdevice can be the third. See docs/operations/pacemaker.md',
+    hint: 'Use three voters with the policy majority, which needs no fencing. A host that serves a qdevice can be the third. See docs/operate/two-hosts.md',
   }
 }
 

@@ -128,7 +128,7 @@ function describeStateMismatch({ after, index, nodeids }: WarningFor<'states-dif
     hint:
       'Do not restart or empty any node yet. Back up the node with the right state while it still runs: ' +
       `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
-      'deterministic, and restore that backup. See "The states differ" in docs/operations/incidents.md',
+      'deterministic, and restore that backup. See "The states differ" in docs/operate/incidents.md',
     isCritical: true,
     stillApplies: ({ status }) => status.statesDiffer,
   }

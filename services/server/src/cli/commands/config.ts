@@ -1,5 +1,5 @@
 // The `config` command, which shows and changes settings. A setting applies either to the whole group or to a
-// single node, in which case it lives in that node's Corosync map (see docs/guides/configuration.md).
+// single node, in which case it lives in that node's Corosync map (see docs/framework/settings.md).
 
 import type { Setting } from '@quorate/client'
 import type { Nodes } from '@quorate/client/base'
@@ -150,7 +150,7 @@ async function changeSetting(
   const request = value === undefined ? submit.unsetSetting(target) : submit.setSetting({ ...target, value })
   const updated = await request
 
-  // See rule 3 in docs/guides/configuration.md.
+  // See rule 3 in docs/framework/settings.md.
   if (source === 'file') {
     problem(
       plain(

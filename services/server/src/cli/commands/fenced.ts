@@ -1,6 +1,6 @@
 // The `fenced` command, which tells the local node that another node has been fenced, that is, forcibly
 // switched off. Under the `votequorum` policy, this report lets the survivor of a two-node group continue
-// alone (see docs/operations/pacemaker.md).
+// alone (see docs/operate/two-hosts.md).
 
 import { type FencingOutcome, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
@@ -22,7 +22,7 @@ import { type OutputOptions, type Shell, toCliError, unlessAborted, withClient }
 const fencedHelp = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
 off or reset, or its service has failed. IF THE SERVICE STILL RUNS THERE, CONFIRMED CHANGES CAN BE LOST.
-An alert agent of Pacemaker can run this command automatically: see docs/operations/pacemaker.md. A service that
+An alert agent of Pacemaker can run this command automatically: see docs/operate/two-hosts.md. A service that
 stops cleanly hands over, and needs no report.
 
 The command fails if the group still cannot commit after the report, and says what to do. With --at, as an

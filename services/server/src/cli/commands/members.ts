@@ -15,7 +15,7 @@ Up to five nodes of corosync.conf become voters automatically. The others are st
 but no vote. These commands override that choice: a removed voter stays a standby until you add it. The
 group keeps working during a change, loses nothing, and needs no restart. It is safe to repeat a command
 after an interruption. To add and remove hosts, see "quorate cluster". A group with the policy votequorum
-keeps its voters: see docs/operations/pacemaker.md.`
+keeps its voters: see docs/operate/two-hosts.md.`
 
 const pollIntervalMs = 500
 

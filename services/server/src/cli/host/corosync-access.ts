@@ -63,7 +63,7 @@ export function checkMayAdmit(user: string, command: string, { allowRootAccess }
   if (hasLastingSandbox()) return `The user ${user} can ${privileges}`
 
   const fix =
-    'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/operations/deploy.md'
+    'To confine Corosync, see "quorate doctor", or "On an existing cluster" in docs/operate/deploy.md'
   if (allowRootAccess) return `The user ${user} can become root, ${privileges}. ${fix}`
 
   throw new CliError(

@@ -150,7 +150,7 @@ function warnIfStillVoter(lastStatus: Status | null, { name, problem }: Shell): 
   const advice =
     voters.policy === 'majority'
       ? `run "${name} members remove ${node}" on another host`
-      : 'see docs/operations/pacemaker.md'
+      : 'see docs/operate/two-hosts.md'
   problem(
     `Node ${node} keeps its vote, so the group survives one failure fewer. If it will not return, ${advice}`,
   )

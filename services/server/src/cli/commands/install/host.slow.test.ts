@@ -1,5 +1,5 @@
 // Follows the advice of `install` for a data directory that may belong to something else. See
-// docs/internals/advice.md.
+// test/advice/README.md.
 
 import { execSync } from 'node:child_process'
 import { chownSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
