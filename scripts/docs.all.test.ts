@@ -67,7 +67,7 @@ async function openPage(browser: Browser, path: string): Promise<Page> {
 
 browserTest('the diagrams render', async () => {
   await using browser = await launch()
-  const page = await openPage(browser, '/docs/guides/how-it-works.html')
+  const page = await openPage(browser, '/docs/start/how-it-works.html')
 
   for (const text of ['PREPARE', 'ACK']) await page.locator('.diagram svg', { hasText: text }).waitFor()
 })

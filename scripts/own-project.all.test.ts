@@ -124,8 +124,8 @@ test('a non-empty folder or an invalid service name is rejected', async () => {
 test("the project can import everything that the documentation's examples import", async () => {
   const pages = [
     ...packageFolders.map((packageFolder) => `${packageFolder}/README.md`),
-    ...pathsBelow('docs/core', '.md'),
-    ...pathsBelow('docs/server', '.md'),
+    ...pathsBelow('docs/framework', '.md'),
+    ...pathsBelow('docs/services', '.md'),
   ]
   const names = pages.flatMap(
     (page) =>
@@ -200,12 +200,12 @@ for (const pool of ['forks', 'vmForks']) {
 }
 
 /**
- * Writes the two files that the testkit's README shows for a service with its clients, and the example that
+ * Writes the two files that the testing guide shows for a service with its clients, and the example that
  * they use.
  */
 async function writeSimulation(): Promise<string> {
-  const readme = readFileSync(join(root, 'packages/testkit/README.md'), 'utf8')
-  const section = readme.slice(readme.indexOf('## Services with their clients'))
+  const guide = readFileSync(join(root, 'docs/framework/testing.md'), 'utf8')
+  const section = guide.slice(guide.indexOf('## Services with their clients'))
   const [simulation = '', tests = ''] = section.match(/(?<=```ts\n).*?(?=```)/gs) ?? []
 
   cpSync(join(root, 'examples/seats/service.ts'), join(folder, 'src/examples/seats/service.ts'))
@@ -215,7 +215,7 @@ async function writeSimulation(): Promise<string> {
   return tests
 }
 
-test("the simulation in the testkit's README passes under node:test and vitest, and a failure can be replayed", async () => {
+test('the simulation in the testing guide passes under node:test and vitest, and a failure can be replayed', async () => {
   const tests = await writeSimulation()
   match(await shell('npm test'), /buy: .*succeeded: [1-9].*pass 4\n/s)
 

@@ -205,7 +205,7 @@ test('the component renders on a server, without a request', async () => {
 
 test("the client's README shows the page's component", () => {
   const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
-  ok(read('../../services/client/README.md').includes(read('page/seats.tsx')))
+  ok(read('../../docs/services/clients.md').includes(read('page/seats.tsx')))
 })
 
 test.run()

@@ -66,7 +66,7 @@ test('every link with an anchor points to an existing heading', () => {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-for (const page of ['SECURITY.md', 'test/advice/README.md']) {
+for (const page of ['test/security/README.md', 'test/advice/README.md']) {
   test(`every test that ${page} cites exists`, () => {
     const links = [...read(page).matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
 

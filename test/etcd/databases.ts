@@ -1,5 +1,5 @@
 // Runs PostgreSQL under Patroni, which uses etcd's API to elect a primary, with the settings recommended in
-// services/store/etcd.md. All members run on the client host, and are identified by a small number.
+// docs/services/etcd.md. All members run on the client host, and are identified by a small number.
 
 import { type ChildProcess, execFileSync } from 'node:child_process'
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'

@@ -162,7 +162,7 @@ for (const binary of ['etcdctl', 'oldEtcdctl'] as const) {
     const extraEnv = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
     const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', extraEnv)
 
-    is(await runExample('services/store/etcd.md'), 'OK')
+    is(await runExample('docs/services/etcd.md'), 'OK')
     match(await runExample('docs/operations/move-from-etcd.md'), /^Snapshot saved/)
 
     const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])

@@ -1,4 +1,4 @@
-// Local users attack the Debian package on hosts with systemd. Each test checks a guarantee in SECURITY.md.
+// Local users attack the Debian package on hosts with systemd. Each test checks a guarantee in docs/operate/security.md.
 
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'

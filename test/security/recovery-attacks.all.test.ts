@@ -1,5 +1,5 @@
 // The service's user attacks `recover` and `reset`, which root runs on a host with systemd. Each test checks a
-// guarantee in SECURITY.md. The host is the only voter, so every reset starts an empty group.
+// guarantee in docs/operate/security.md. The host is the only voter, so every reset starts an empty group.
 
 import { is, match, not } from 'uvu/assert'
 import { checkFails, untilOutput } from '../deploy/hosts/notes.ts'

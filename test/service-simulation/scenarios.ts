@@ -1,7 +1,7 @@
 // Lists all scenarios. Each tests one client guarantee with the exact sequence of faults that once broke it.
 //
 // scenarios.slow.test.ts expects them to pass, while test/services/seeded-faults.all.test.ts expects them to
-// fail on deliberately broken code. seeded-faults.ts and SECURITY.md refer to scenarios by title, so check
+// fail on deliberately broken code. seeded-faults.ts and test/security/README.md refer to scenarios by title, so check
 // both when you rename one.
 
 import { expiryScenarios } from './expiry-scenarios.ts'

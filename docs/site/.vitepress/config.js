@@ -65,7 +65,7 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
-      { text: 'Tutorial', link: '/docs/guides/tutorial' },
+      { text: 'Tutorial', link: '/docs/start/tutorial' },
       { text: 'Guides', link: '/docs/#guides' },
       { text: 'Reference', link: '/docs/#reference' },
       { text: 'Explanations', link: '/docs/#explanations' },

@@ -95,7 +95,7 @@ test('the host that handed over reports that the other one has newer data', asyn
   await expectHealth('newer')
 })
 
-test('without pcs, the command in pacemaker.md cancels the wait', async () => {
+test('without pcs, the command in two-hosts.md cancels the wait', async () => {
   await returnAlone('cancelled')
 
   await runCase('cancel-wait')
@@ -129,7 +129,7 @@ test('a host that cannot know whether its peer continued says so, and `recover` 
   for (const target of hosts) is(await target.run('find /var/lib/quorate ! -user quorate'), '')
 })
 
-test('pacemaker.md takes a vote away, and the status says how to give it back', async () => {
+test('two-hosts.md takes a vote away, and the status says how to give it back', async () => {
   await checkFails(1, 'quorate recover --voters 1 --yes', /First stop the service on node 2/)
 
   await host(2).run('systemctl stop quorate')
@@ -153,7 +153,7 @@ test('a failed disk is replaced without `recover` while the other host keeps run
   await expectHealth('replaced')
 })
 
-test('if the host that stopped last loses its disk, both hosts wait and suggest the command in pacemaker.md', async () => {
+test('if the host that stopped last loses its disk, both hosts wait and suggest the command in two-hosts.md', async () => {
   await host(1).run('systemctl stop quorate')
   await write(2, 'only-on-b')
   await host(2).run(`systemctl stop quorate; ${moveDataAway}`)
@@ -168,7 +168,7 @@ test('if the host that stopped last loses its disk, both hosts wait and suggest 
   await expectHealth('replaced')
 })
 
-test('without two_node, pacemaker.md gives one host a quorum, and the status says how to avoid that', async () => {
+test('without two_node, two-hosts.md gives one host a quorum, and the status says how to avoid that', async () => {
   const setTwoNode = async (value: number): Promise<void> => {
     for (const target of hosts) {
       await target.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)

@@ -26,9 +26,7 @@ test('neither installing the package nor a boot starts Corosync', async () => {
 })
 
 test('the package installs every documentation page that its messages mention', async () => {
-  const pages = await host(1).run(
-    "grep -rhoE 'docs/(operations|core|internals)/[a-z-]+[.]md' /usr/lib/quorate/dist | sort -u",
-  )
+  const pages = await host(1).run("grep -rhoE 'docs/[a-z]+/[a-z-]+[.]md' /usr/lib/quorate/dist | sort -u")
   match(pages, 'docs/operate/two-hosts.md')
 
   await host(1).run(`cd /usr/share/doc/quorate; ls ${pages.replaceAll('\n', ' ')}`)

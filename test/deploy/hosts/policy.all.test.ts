@@ -70,7 +70,7 @@ test('a policy that is set too late stops the service with advice, and a restore
   equal([await readVoters(), await greeting(2)], ['1,2 by votequorum', 'hello'])
 })
 
-test('pacemaker.md starts a group with the votequorum policy', async () => {
+test('two-hosts.md starts a group with the votequorum policy', async () => {
   await Promise.all(hosts.map((target) => target.run('apt purge quorate; rm -f /var/backups/quorate*')))
   await runCase('policy')
   for (const target of hosts) await target.run(attachCommand)
@@ -99,7 +99,7 @@ test('a third host with another policy is told to change its own, and the others
   await host(2).run('quorate kv put app/greeting last')
 })
 
-test('pacemaker.md leads to three voters, which have all data, and survive the loss of a host', async () => {
+test('two-hosts.md leads to three voters, which have all data, and survive the loss of a host', async () => {
   await runCase('change-policy')
   await runCase('no-alert')
   await untilReady()

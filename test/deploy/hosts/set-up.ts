@@ -24,9 +24,9 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
   return test
 }
 
-export const deployPage = readPage('operations/deploy.md')
-export const clusterPage = readPage('operations/cluster.md')
-export const incidentsPage = readPage('operations/incidents.md')
+export const deployPage = readPage('operate/deploy.md')
+export const clusterPage = readPage('operate/cluster.md')
+export const incidentsPage = readPage('operate/incidents.md')
 const cases = readCases()
 
 /** The network of the hosts. */

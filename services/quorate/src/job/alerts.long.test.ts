@@ -22,8 +22,8 @@ test("the README's alert is delivered even though the webhook returns 503 once",
   const nodes = await openJobNodes()
 
   try {
-    const readme = readFileSync(new URL('../../../jobs/README.md', import.meta.url), 'utf8')
-    const [example = ''] = /^alert:\n[^`]+/m.exec(readme) ?? []
+    const page = readFileSync(new URL('../../../../docs/services/jobs.md', import.meta.url), 'utf8')
+    const [example = ''] = /^alert:\n[^`]+/m.exec(page) ?? []
     const recipe = example.replaceAll(
       'https://chat.example.org',
       `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`,

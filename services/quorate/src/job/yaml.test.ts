@@ -4,11 +4,11 @@ import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { type FileJob, formatJobFile, parseJobFile } from './yaml.ts'
 
-const documentation = readFileSync(new URL('../../../jobs/README.md', import.meta.url), 'utf8')
+const documentation = readFileSync(new URL('../../../../docs/services/jobs.md', import.meta.url), 'utf8')
 
 test('the documentation shows a valid file', () => {
   const [, file = ''] = /^```yaml\n(.*?)^```/ms.exec(documentation) ?? []
-  is(Object.keys(parseJobFile(file, 'README.md')).length, 4)
+  is(Object.keys(parseJobFile(file, 'jobs.yaml')).length, 4)
 })
 
 test('the documentation describes all fields of a job', () => {

@@ -1,5 +1,5 @@
 // Inspects and changes which users may connect to Corosync, and decides whether that gives them too much power
-// (see "Corosync runs as root" in SECURITY.md).
+// (see "Corosync runs as root" in docs/operate/security.md).
 //
 // Corosync admits a user or group that has a `uidgid.*` key in its map. Any admitted client can add such
 // keys, so we look out for strays: admissions that the host's configuration does not account for.
