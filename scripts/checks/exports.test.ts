@@ -17,8 +17,9 @@ const listExports = (folder: string): string[] =>
   )
 
 test('every publicly exported value appears as code in a guide or README', async () => {
+  const isGenerated = (path: string): boolean => read(path).startsWith('<!-- Generated')
   const guides = pathsBelow('.', '.md').filter(
-    (path) => !/reference\/|CHANGELOG|CONTRIBUTING|ARCHITECTURE/.test(path),
+    (path) => !isGenerated(path) && !/CHANGELOG|CONTRIBUTING|ARCHITECTURE/.test(path),
   )
   const code = guides.flatMap((path) => read(path).match(/^```.*?^```|`[^`\n]+`/gms) ?? [])
   const words = new Set(code.join().match(/\w+/g))
