@@ -12,7 +12,7 @@ import { Lease } from '@quorate/lease'
 import { spawnLeased } from '@quorate/lease/process'
 import { lockHolder, lockService } from '@quorate/locks'
 import { DevGroup, openNode, startNode } from '@quorate/server'
-import { backUp, restore, writeBackup } from '@quorate/storage'
+import { backUp, openBackup, restore, writeBackup } from '@quorate/storage'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { z } from 'zod'
@@ -109,6 +109,7 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
     backUp: (options) => backUp(unused, unused, options),
     checkSignalOption,
     downloadBackup: (options) => downloadBackup(options).next(),
+    openBackup: (options) => openBackup(unused, options),
     openNode: (options) => openNode(lockService, options),
     openReplica: (options) => openReplica(options),
     pause: (options) => pause(0, options),

@@ -186,8 +186,7 @@ test('the state before a destructive command is found in the log, and restored',
 /** Starts a restore in another process, which is killed after it wrote the first part of the data. */
 function killDuringRestore(file: string, directory: string): void {
   const script = `
-    import { restore } from '@quorate/storage'
-    import { openBackup } from '@quorate/storage/internal'
+    import { openBackup, restore } from '@quorate/storage'
     const { stored } = await openBackup(process.argv[1])
     await restore(stored, process.argv[2], {}, { progress: () => process.kill(process.pid, 'SIGKILL') })`
   const args = [...process.execArgv, '--input-type=module', '--eval', script, file, directory]

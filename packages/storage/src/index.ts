@@ -2,6 +2,7 @@
 
 export { encodeBackup } from './backup/encode-backup.ts'
 export type { LongWork } from './backup/long-work.ts'
+export { type Backup, openBackup } from './backup/read-backup.ts'
 export { restore } from './backup/restore.ts'
 export { type BackupSummary, backUp, writeBackup } from './backup/write-backup.ts'
 export type { FileStorage } from './file-storage.ts'

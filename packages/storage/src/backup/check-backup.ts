@@ -15,6 +15,7 @@ import type { LongWork } from './long-work.ts'
 const hashBlockBytes = 1024 * 1024
 
 export interface CheckedBackup {
+  /** The snapshot, the log and the voters of the replica that was backed up. Pass this to `restore`. */
   readonly stored: Stored
 
   /** The backup's digest, in hexadecimal. */

@@ -7,7 +7,7 @@ import { type FileHandle, open, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import { types } from 'node:util'
-import { QuorateError } from '@quorate/core'
+import { checkSignalOption, QuorateError } from '@quorate/core'
 import { otherBuildError } from '@quorate/core/internal/tools'
 import { privateFileMode } from '../disk.ts'
 import { OtherBuildError } from '../errors.ts'
@@ -18,13 +18,20 @@ import type { LongWork } from './long-work.ts'
 const standardInput = '-'
 
 /** An open backup. The chunks of its snapshot can be read until it is closed. */
-interface Backup extends CheckedBackup {
+export interface Backup extends CheckedBackup, AsyncDisposable {
+  /** Size of the file. */
   readonly diskBytes: number
+
   close(): Promise<void>
 }
 
 /**
  * Opens and verifies a backup. A pipe is first copied to an anonymous file in `$TMPDIR` or /var/tmp.
+ *
+ * ```ts
+ * await using backup = await openBackup('/var/backups/service.backup')
+ * await restore(backup.stored, '/var/lib/service/replica', { nodeid: 1 })
+ * ```
  *
  * @param file path of a file or a pipe, or `-` for the standard input
  * @throws {QuorateError} `Malformed` if the file is damaged or is not a backup; `VersionTooNew` if it has a
@@ -32,6 +39,8 @@ interface Backup extends CheckedBackup {
  * @throws the signal's reason, if the signal fires
  */
 export async function openBackup(file: string, work: LongWork = {}): Promise<Backup> {
+  checkSignalOption(work)
+
   const handle = await openSeekable(file, work).catch((cause: Error) => {
     work.signal?.throwIfAborted()
     throw readFailedError(file, cause)
@@ -42,7 +51,8 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     if (stats.isDirectory()) throw wrongFileError('it is a directory, not a backup of a replica')
 
     const { stored, digest } = await checkBackup(handle, stats.size, work)
-    return { stored, digest, diskBytes: stats.size, close: () => handle.close() }
+    const close = (): Promise<void> => handle.close()
+    return { stored, digest, diskBytes: stats.size, close, [Symbol.asyncDispose]: close }
   } catch (error) {
     await handle.close()
 

@@ -4,8 +4,7 @@ import { join } from 'node:path'
 import { type Clock, MemoryNetwork, openReplica, type Replica, type ReplicaOptions } from '@quorate/core'
 import { stateAtEnd } from '@quorate/core/internal/tools'
 import type { Stored } from '@quorate/core/ports'
-import { openStorage, readStorage } from '@quorate/storage'
-import { openBackup } from '@quorate/storage/internal'
+import { openBackup, openStorage, readStorage } from '@quorate/storage'
 import { depot } from './machine.ts'
 
 export const voters = [1, 2, 3]

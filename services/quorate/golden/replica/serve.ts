@@ -3,8 +3,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { restore } from '@quorate/storage'
-import { openBackup } from '@quorate/storage/internal'
+import { openBackup, restore } from '@quorate/storage'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import {

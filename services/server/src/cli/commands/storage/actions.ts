@@ -5,8 +5,8 @@ import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
 import { checkUpgrade, endOf, type NewGroupOptions, stateAtEnd, upTo } from '@quorate/core/internal/tools'
 import type { Stored } from '@quorate/core/ports'
-import { encodeBackup, type LongWork, restore, writeBackup } from '@quorate/storage'
-import { checkBlocks, openBackup } from '@quorate/storage/internal'
+import { type Backup, encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
+import { checkBlocks } from '@quorate/storage/internal'
 import { defaultVotersMax } from '../../../admin/members/plan.ts'
 import type { AnyCommand } from '../../command-line/index.ts'
 import type { Io } from '../../command-line/io.ts'
@@ -141,14 +141,9 @@ export async function restoreBackup(
 }
 
 /** Opens a backup and verifies all of it. Reads stdin if `file` is `-`. */
-export async function readBackup(
-  file: string,
-  io: Io,
-): Promise<{ readonly stored: Stored } & AsyncDisposable> {
+export function readBackup(file: string, io: Io): Promise<Backup> {
   const path = file === standardStream ? file : resolve(file)
-  const backup = await withProgress(io, 'read', (work) => openBackup(path, work))
-
-  return { stored: backup.stored, [Symbol.asyncDispose]: () => backup.close() }
+  return withProgress(io, 'read', (work) => openBackup(path, work))
 }
 
 /**

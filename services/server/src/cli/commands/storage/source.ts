@@ -5,8 +5,7 @@ import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { QuorateError } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
-import { type LongWork, readStorage } from '@quorate/storage'
-import { openBackup } from '@quorate/storage/internal'
+import { type LongWork, openBackup, readStorage } from '@quorate/storage'
 
 export interface Source {
   readonly stored: Stored
