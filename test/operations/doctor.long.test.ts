@@ -123,7 +123,7 @@ test('a non-root user is told which checks were skipped', async () => {
   const finding = await diagnose({ through: [...user, 'env', 'TSX_DISABLE_CACHE=1'] })
 
   match(finding('daemon'), /^ok: /)
-  for (const check of ['configuration', 'access', 'links', 'latency']) {
+  for (const check of ['configuration', 'access', 'links']) {
     match(finding(check), /^skipped: .*as root$/)
   }
   match(finding('disk'), /^skipped: .*as root$|is in RAM/)
@@ -166,17 +166,6 @@ test('an error in corosync.conf and a missing or world-readable key are reported
   match((await diagnose())('encryption'), /^warning: .*does not encrypt/)
 
   writeFileSync(confPath, text)
-})
-
-test("Corosync's default slows writes down, and the fix works on all hosts without a restart", async () => {
-  const finding = (await diagnose())('latency')
-  match(finding, /^warning: .* 30 /)
-
-  // The hint quotes the line to add, and then the command that reloads the file.
-  const [, line, , reload = 'false'] = finding.split('"')
-  for (const { id } of cluster.nodes) await shell(`sed -i '/^totem {/a ${line}' ${conf}`, id)
-  await shell(reload, 2)
-  await waitForFinding('latency', /^ok: /)
 })
 
 test('the clock is compared with that of a running service', async () => {

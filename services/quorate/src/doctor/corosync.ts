@@ -16,7 +16,7 @@ import {
   readLinks,
 } from '@quorate/server/internal/commands'
 import { serviceUser } from '../cluster/attach.ts'
-import { hostPaths, sandboxCommand, totemSettings } from '../cluster/conf.ts'
+import { hostPaths, sandboxCommand } from '../cluster/conf.ts'
 import { checkCorosyncFiles } from './corosync-files.ts'
 import {
   checkTimeoutMs,
@@ -94,7 +94,7 @@ async function checkDaemon(host: HostState, signal: AbortSignal): Promise<Verdic
 }
 
 function skipDependentChecks(daemon: Verdict): Verdicts {
-  return { daemon, access: needsDaemon, links: needsDaemon, latency: needsDaemon, sandbox: needsDaemon }
+  return { daemon, access: needsDaemon, links: needsDaemon, sandbox: needsDaemon }
 }
 
 async function checkRunningDaemon(pid: number, host: HostState, signal: AbortSignal): Promise<Verdicts> {
@@ -109,7 +109,6 @@ async function checkRunningDaemon(pid: number, host: HostState, signal: AbortSig
     daemon: ok('Corosync runs, and responds'),
     access: await checkServiceAccess(probe, host, signal),
     links: isAdmitted ? await checkLinks(signal) : needsAccess,
-    latency: isAdmitted ? await checkLatency(signal) : needsAccess,
     sandbox: checkSandbox(pid),
   }
 }
@@ -206,41 +205,6 @@ function checkSandbox(pid: number): Verdict {
   return warning(
     `Corosync can write any file, so each user that it admits can become root`,
     `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,
-  )
-}
-
-async function checkLatency(signal: AbortSignal): Promise<Verdict> {
-  const totem = await runTool('corosync-cmapctl', ['runtime.config.totem.'], { signal })
-  if (totem.outcome !== 'succeeded') {
-    return skipped(`Corosync does not report its settings: ${failureReason(totem)}`)
-  }
-
-  return checkTotemSettings(totem.output)
-}
-
-/**
- * Warns if Corosync's token keeps rotating while the ring is idle. Long timeouts do not cause a warning,
- * because they only delay the exclusion of a dead host, and a cluster may need them.
- *
- * @param totem the keys `runtime.config.totem.…`, as corosync-cmapctl prints them
- */
-export function checkTotemSettings(totem: string): Verdict {
-  const key = 'seqno_unchanged_const'
-  const recommended = totemSettings[key]
-
-  const rotations = new RegExp(`\\.${key} \\(u32\\) = (\\d+)`).exec(totem)?.[1]
-  if (rotations === undefined) return skipped(`Corosync does not report its setting ${key}`)
-  if (Number(rotations) <= recommended) {
-    return ok(`Corosync's token rests between messages (${key} is ${rotations})`)
-  }
-
-  return warning(
-    `Corosync's token rotates ${rotations} times after each message (${key}). ` +
-      'On hosts with few cores, this can slow down writes',
-    `Set "${key}: ${recommended}" in the section totem of corosync.conf on all hosts, ` +
-      'increase config_version if there is one, and run "corosync-cfgtool -R". ' +
-      `With pcs, run "pcs cluster config update totem ${key}=${recommended}" instead. ` +
-      'On Proxmox, make both edits in /etc/pve/corosync.conf on one host',
   )
 }
 

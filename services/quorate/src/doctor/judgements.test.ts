@@ -6,7 +6,7 @@ import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { checkGroupClock } from './clocks.ts'
-import { checkLinkStats, checkTotemSettings, checkVersion, corosyncVersionMin } from './corosync.ts'
+import { checkLinkStats, checkVersion, corosyncVersionMin } from './corosync.ts'
 import { checkShmUsage } from './file-systems.ts'
 import { checkVotes } from './group.ts'
 
@@ -52,14 +52,6 @@ test('the link check fails if the second link is down, even though the first one
 
 test('links that Corosync does not report do not count as connected', () => {
   is(checkLinkStats('', 1).result, 'skipped')
-})
-
-test('a token that rotates more than once after a message is a warning, and never a failure', () => {
-  const check = (rotations: number): string =>
-    checkTotemSettings(`runtime.config.totem.seqno_unchanged_const (u32) = ${rotations}`).result
-
-  equal([1, 2, 10, 30].map(check), ['ok', 'warning', 'warning', 'warning'])
-  is(checkTotemSettings('').result, 'skipped')
 })
 
 test("the clock check compares against a node's clock, taking the group's view of that clock into account", () => {
