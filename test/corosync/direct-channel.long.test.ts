@@ -246,8 +246,8 @@ test('unknown peers that send garbage, nothing or a slow handshake get no data, 
     slow.write(Buffer.from('1603013fff01003ffb', 'hex'))
     setInterval(() => slow.write('x'), 500).unref()`
 
-  const stranger = cluster.node(3).spawn(process.execPath, ['-e', script])
-  assert.equal(await once(stranger, 'exit'), [0, null])
+  const intruder = cluster.node(3).spawn(process.execPath, ['-e', script])
+  assert.equal(await once(intruder, 'exit'), [0, null])
 
   await deliver(a, b)
   assert.is(b.stderr, '')

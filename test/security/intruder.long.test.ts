@@ -129,12 +129,12 @@ test('the intruder cannot settle a run that a node is executing', async () => {
 })
 
 test('messages that no replica would send have no effect', async () => {
-  const stranger = await startCpg(cluster.node(2))
+  const flooder = await startCpg(cluster.node(2))
 
-  await joinGroup(stranger, 'quorate')
-  for (const text of ['', 'garbage', '\0'.repeat(1_000)]) await stranger.call('mcast', 'quorate', text)
-  await stranger.call('flood', 'quorate', 1_000, 10_000)
-  await stranger.kill()
+  await joinGroup(flooder, 'quorate')
+  for (const text of ['', 'garbage', '\0'.repeat(1_000)]) await flooder.call('mcast', 'quorate', text)
+  await flooder.call('flood', 'quorate', 1_000, 10_000)
+  await flooder.kill()
 
   await assertWorking()
 })

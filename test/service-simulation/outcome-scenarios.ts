@@ -135,9 +135,9 @@ export const outcomeScenarios: Scenarios = {
     async (scene) => {
       const submit = await openLedger(scene)
       const withKey = { idempotencyKey: 'own' }
-      const stranger = connect<Simulated>(scene.options.urls, { token: 'wrong' }).part('ledger').submit
+      const outsider = connect<Simulated>(scene.options.urls, { token: 'wrong' }).part('ledger').submit
 
-      assert.equal(await scene.attempt(() => stranger.refuse(undefined, withKey)), 'unauthorized (unknown)')
+      assert.equal(await scene.attempt(() => outsider.refuse(undefined, withKey)), 'unauthorized (unknown)')
       assert.equal(await scene.attempt(() => submit.refuse(undefined, withKey)), 'refused (unapplied)')
       assert.equal(await scene.attempt(() => submit.add('a', withKey)), 'key-reused (unknown)')
     },

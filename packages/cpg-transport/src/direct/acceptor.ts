@@ -84,7 +84,7 @@ export class Acceptor {
     })
   }
 
-  /** Records who a socket claims to be. Returns the PSK that it must have, or `null` for a stranger. */
+  /** Records who a socket claims to be. Returns the PSK that it must have, or `null` if it is unknown. */
   #recordClaim(socket: TLSSocket, identity: string): Buffer | null {
     const client = this.#findClient(identity)
     this.#claimedClients.set(socket, client)

@@ -20,9 +20,9 @@ import { type Context, headers, openJobs } from '../server/service.test-support.
 const test = suite<Context>('job client')
 test.before(async (context) => void Object.assign(context, await openJobs()))
 
-test.after(async ({ client, stranger, group }) => {
+test.after(async ({ client, outsider, group }) => {
   await client.close()
-  await stranger.close()
+  await outsider.close()
   await group.close()
 })
 
@@ -305,18 +305,18 @@ test('the metrics count jobs, and runs by their result', async ({ client, group 
 
 test('only authenticated clients can add a job with a command or an HTTP request', async ({
   client,
-  stranger,
+  outsider,
 }) => {
   for (const spec of [{ command: 'id' }, { request: { url: 'http://127.0.0.1:1' } }]) {
-    const error = await stranger.put('theirs', spec).catch((thrown) => thrown)
+    const error = await outsider.put('theirs', spec).catch((thrown) => thrown)
     is(error.code, 'identity-needed')
     match(error.message, 'quorate serve --dev')
   }
 
-  is((await stranger.put('theirs', { handler: 'mail' })).created, true)
+  is((await outsider.put('theirs', { handler: 'mail' })).created, true)
 
   await client.put('ours', { command: 'true' })
-  is((await stranger.run('ours')).length, 1)
+  is((await outsider.run('ours')).length, 1)
 })
 
 test('an application finds a node that permits handlers, and runs jobs until it stops', async ({

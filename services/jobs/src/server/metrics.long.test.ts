@@ -8,9 +8,9 @@ import { type Context, headers, openJobs } from './service.test-support.ts'
 const test = suite<Context>('per-job metrics')
 test.before(async (context) => void Object.assign(context, await openJobs({ insecure: false })))
 
-test.after(async ({ client, stranger, group }) => {
+test.after(async ({ client, outsider, group }) => {
   await client.close()
-  await stranger.close()
+  await outsider.close()
   await group.close()
 })
 

@@ -12,7 +12,7 @@ export interface Context {
   client: JobClient
 
   /** Client without a token. */
-  stranger: JobClient
+  outsider: JobClient
 }
 
 /** The deadline is long, so that requests do not fail just because the host is slow. */
@@ -29,5 +29,5 @@ export async function openJobs(options: DevOptions = {}): Promise<Context> {
 
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
   const clientOptions = { urls, responseTimeoutMs: 60_000 }
-  return { group, client: new JobClient({ ...clientOptions, token }), stranger: new JobClient(clientOptions) }
+  return { group, client: new JobClient({ ...clientOptions, token }), outsider: new JobClient(clientOptions) }
 }

@@ -150,8 +150,8 @@ export class Backpressure {
     const missingBytes = totalBytes + windowBytes - this.#memory.heldBytesMax
     if (missingBytes <= 0) return true
 
-    // Admitted clients can also count on the memory that strangers hold beyond their share.
-    return findKind(client) !== 'strangers' && missingBytes <= this.#memory.countBorrowed()
+    // Admitted clients can also count on the memory that outsiders hold beyond their share.
+    return findKind(client) !== 'outsiders' && missingBytes <= this.#memory.countBorrowed()
   }
 }
 

@@ -8,12 +8,12 @@
 //   If these take too much memory, the client that holds the most loses connections. A client that is still
 //   reading gets backpressure first (C6.5, backpressure.ts).
 //
-// Identities, users and strangers are the three kinds of client, which clients.ts defines.
+// Identities, users and outsiders are the three kinds of client, which clients.ts defines.
 
 import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
-import { type ClientKind, findKind, strangersShare } from './clients.ts'
+import { type ClientKind, findKind, outsidersShare } from './clients.ts'
 import { orderForEviction } from './eviction.ts'
 import { RunningCalls } from './running-calls.ts'
 
@@ -62,7 +62,7 @@ export class CallMemory {
   readonly #sharedResponses = new Map<Buffer, { holders: number; readonly bytes: number }>()
 
   readonly #reservedByClient = new Map<string, number>()
-  readonly #reservedByKind: Record<ClientKind, number> = { identities: 0, users: 0, strangers: 0 }
+  readonly #reservedByKind: Record<ClientKind, number> = { identities: 0, users: 0, outsiders: 0 }
   readonly #running: RunningCalls
   #reservedBytes = 0
   #heldBytes = 0
@@ -154,15 +154,15 @@ export class CallMemory {
   }
 
   /**
-   * Estimates how much strangers hold beyond their share. This borrowed memory is evicted first, so nobody
+   * Estimates how much outsiders hold beyond their share. This borrowed memory is evicted first, so nobody
    * has to wait for it.
    */
   countBorrowed(): number {
     let sum = 0
     for (const [{ client }, held] of this.#held) {
-      if (findKind(client) === 'strangers') sum += this.#measure(held)
+      if (findKind(client) === 'outsiders') sum += this.#measure(held)
     }
-    return Math.max(0, sum - strangersShare * this.bytesMax)
+    return Math.max(0, sum - outsidersShare * this.bytesMax)
   }
 
   /** Returns the bytes of a holder, including its part of a shared response. */
@@ -173,12 +173,12 @@ export class CallMemory {
 
   /**
    * A client may only reserve as much as remains free, so it always leaves room for others. The same goes for
-   * all users together, and strangers are further limited to a small share.
+   * all users together, and outsiders are further limited to a small share.
    */
   #mayReserve(client: string): boolean {
     const kind = findKind(client)
     const kindBytes = this.#reservedByKind[kind]
-    if (kind === 'strangers' && kindBytes >= strangersShare * this.bytesMax) return false
+    if (kind === 'outsiders' && kindBytes >= outsidersShare * this.bytesMax) return false
 
     const clientBytes = this.#reservedByClient.get(client) ?? 0
     const usedBytes = kind === 'identities' ? clientBytes : clientBytes + kindBytes

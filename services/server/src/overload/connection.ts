@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { CallMemory, Holder } from './call-memory.ts'
-import { nameStranger } from './clients.ts'
+import { nameOutsider } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 import { WriteLimit } from './write-limit.ts'
 
@@ -66,13 +66,13 @@ function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null)
 }
 
 export class Connection implements Holder {
-  /** The client of the current or last request. It is a stranger until the request is admitted. */
+  /** The client of the current or last request. It is an outsider until the request is admitted. */
   client: string
 
   /** See `Responder`. The node sees progress only when the client has read a third of the kernel's buffer. */
   readonly stalledMs = 10_000
 
-  readonly #strangerName: string
+  readonly #outsiderName: string
   readonly #socket: HttpSocket
   readonly #scheduler: FairScheduler
   readonly #memory: CallMemory
@@ -97,8 +97,8 @@ export class Connection implements Holder {
 
   /** @param socket a new connection, on which the HTTP server already listens */
   constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory) {
-    this.#strangerName = nameStranger(socket.remoteAddress)
-    this.client = this.#strangerName
+    this.#outsiderName = nameOutsider(socket.remoteAddress)
+    this.client = this.#outsiderName
     this.#socket = socket
     this.#scheduler = scheduler
     this.#memory = memory
@@ -113,7 +113,7 @@ export class Connection implements Holder {
 
   /** Call this for each request that the parser reports. */
   begin(request: IncomingMessage, response: ServerResponse): void {
-    this.client = this.#strangerName
+    this.client = this.#outsiderName
     this.#request = request
     this.#openRequests += 1
     response.on('close', this.#onResponseClosed)

@@ -1,8 +1,8 @@
 // Decides which connections to close first when calls hold too much memory (C6.5).
 //
-// Strangers first lose whatever they have borrowed, which is the memory beyond their share. After that, the
+// Outsiders first lose whatever they have borrowed, which is the memory beyond their share. After that, the
 // next victim always belongs to the client that holds the most. All users count as one client for this
-// purpose, and so do all strangers (see clients.ts).
+// purpose, and so do all outsiders (see clients.ts).
 
 import { type ClientKind, findKind } from './clients.ts'
 
@@ -24,14 +24,14 @@ interface Candidate {
  */
 export function orderForEviction<T extends Candidate>(candidates: readonly T[], borrowedBytes: number): T[] {
   const queues = queueByClient(candidates)
-  const strangers = mergeLargestFirst(queues.strangers)
+  const outsiders = mergeLargestFirst(queues.outsiders)
   const users = mergeLargestFirst(queues.users)
 
-  const borrowerCount = countNeededToFree(strangers, borrowedBytes)
-  const borrowers = strangers.slice(0, borrowerCount)
-  const otherStrangers = strangers.slice(borrowerCount)
+  const borrowerCount = countNeededToFree(outsiders, borrowedBytes)
+  const borrowers = outsiders.slice(0, borrowerCount)
+  const otherOutsiders = outsiders.slice(borrowerCount)
 
-  return [...borrowers, ...mergeLargestFirst([otherStrangers, users, ...queues.identities])]
+  return [...borrowers, ...mergeLargestFirst([otherOutsiders, users, ...queues.identities])]
 }
 
 /** Returns one queue for each client, grouped by the kind of client. */
@@ -43,7 +43,7 @@ function queueByClient<T extends Candidate>(candidates: readonly T[]): Record<Cl
     byClient.set(candidate.client, queue)
   }
 
-  const byKind: Record<ClientKind, T[][]> = { identities: [], users: [], strangers: [] }
+  const byKind: Record<ClientKind, T[][]> = { identities: [], users: [], outsiders: [] }
   for (const [client, queue] of byClient) {
     byKind[findKind(client)].push(queue.sort(smallLast))
   }

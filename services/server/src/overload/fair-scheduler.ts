@@ -55,7 +55,7 @@ export class FairScheduler {
   readonly #lanes: Readonly<Record<ClientKind, Lane>> = {
     identities: new Map(),
     users: new Map(),
-    strangers: new Map(),
+    outsiders: new Map(),
   }
 
   /** The lanes rotate, so that additional users or addresses do not delay the group's own identities. */
@@ -152,8 +152,8 @@ export class FairScheduler {
   }
 
   get #hasQueuedWork(): boolean {
-    const { identities, users, strangers } = this.#lanes
-    return identities.size + users.size + strangers.size > 0
+    const { identities, users, outsiders } = this.#lanes
+    return identities.size + users.size + outsiders.size > 0
   }
 
   #startTurn(): void {

@@ -1,4 +1,4 @@
-// Per-client limits are not enough, because a service can have any number of users, and a stranger (an
+// Per-client limits are not enough, because a service can have any number of users, and an outsider (an
 // unauthenticated client) can have any number of addresses. These tests cover the limits on each class of
 // clients.
 
@@ -75,7 +75,7 @@ test('users who fill the call memory lose their own connections, even if an oper
 })
 
 /** Fills a limit of 32 MiB with the unread responses of many addresses. */
-function fillWithStrangers() {
+function fillWithOutsiders() {
   const memory = new CallMemory(32 * 1024 * 1024)
   const lost: string[] = []
   const hold = (client: string, bytes: number): void =>
@@ -84,21 +84,21 @@ function fillWithStrangers() {
   return { memory, lost, hold }
 }
 
-test('strangers lose their connections first, unless they hold little memory', () => {
-  const { memory, lost, hold } = fillWithStrangers()
+test('outsiders lose their connections first, unless they hold little memory', () => {
+  const { memory, lost, hold } = fillWithOutsiders()
 
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
   equal([lost.length > 200, lost.includes('identity root')], [true, false])
 
   for (let count = 0; count < 25; count++) hold('identity root', 1_000_000)
-  const strangers = 300 - lost.filter((client) => client !== 'identity root').length
+  const outsiders = 300 - lost.filter((client) => client !== 'identity root').length
 
-  // Strangers keep their sixteenth of the limit, which is about 21 of their responses.
-  ok(strangers >= 20 && strangers <= 21 && memory.bytes <= memory.bytesMax, `${strangers}`)
+  // Outsiders keep their sixteenth of the limit, which is about 21 of their responses.
+  ok(outsiders >= 20 && outsiders <= 21 && memory.bytes <= memory.bytesMax, `${outsiders}`)
 })
 
-test('the unread responses of strangers do not delay the long responses of an identity', async () => {
-  const { memory, hold } = fillWithStrangers()
+test('the unread responses of outsiders do not delay the long responses of an identity', async () => {
+  const { memory, hold } = fillWithOutsiders()
   const call = { client: 'identity root', isOpen: true, stalledMs: 600_000, setResponseMemory() {} }
   const backpressure = new Backpressure(memory)
   let sent = 0
@@ -117,7 +117,7 @@ test('the unread responses of strangers do not delay the long responses of an id
   is(sent, 5)
 })
 
-test('all strangers together can reserve only a sixteenth of the call memory', () => {
+test('all outsiders together can reserve only a sixteenth of the call memory', () => {
   const memory = new CallMemory(1_600_000)
 
   for (let count = 0; count < 10; count++) memory.reserve(`address ${count}`, 10_000)

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { CallMemory, Holder } from './call-memory.ts'
-import { nameStranger } from './clients.ts'
+import { nameOutsider } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /** Returns how many of the next bytes the parser receives in one step. */
@@ -14,7 +14,7 @@ type Splitter = (bytes: Buffer) => number
 const emptyBuffer = Buffer.alloc(0)
 
 export class PacedSocket extends Duplex implements Holder {
-  /** The client of the last call that was admitted. Until then, the connection belongs to a stranger. */
+  /** The client of the last call that was admitted. Until then, the connection belongs to an outsider. */
   client: string
 
   readonly #socket: Socket
@@ -26,7 +26,7 @@ export class PacedSocket extends Duplex implements Holder {
 
   constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory, splitter: Splitter) {
     super({ readableHighWaterMark: 0 })
-    this.client = nameStranger(socket.remoteAddress)
+    this.client = nameOutsider(socket.remoteAddress)
     this.#socket = socket
     this.#scheduler = scheduler
     this.#memory = memory

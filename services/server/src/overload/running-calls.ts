@@ -1,7 +1,7 @@
 // Accounts for the memory that short calls on WebSockets use while they run (C6.4). Each kind of client (see
 // clients.ts) has its own pool.
 
-import { type ClientKind, findKind, strangersShare } from './clients.ts'
+import { type ClientKind, findKind, outsidersShare } from './clients.ts'
 
 interface Pool {
   bytes: number
@@ -19,13 +19,13 @@ export class RunningCalls {
     this.#pools = {
       identities: createPool(1),
       users: createPool(1),
-      strangers: createPool(strangersShare),
+      outsiders: createPool(outsidersShare),
     }
   }
 
   /**
    * Memory used by all calls, capped at the size of each pool. Every connection may run one call even if its
-   * pool is full, so without the cap, strangers with many connections could take everybody else's memory.
+   * pool is full, so without the cap, outsiders with many connections could take everybody else's memory.
    */
   get bytes(): number {
     return this.#bytes

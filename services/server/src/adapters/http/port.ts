@@ -3,8 +3,8 @@
 // address while it is in use.
 //
 // A connection is an arrival until its protocol is known, which means that it is still silent or in its TLS
-// handshake. After that, it is a stranger until one of its requests is authenticated. When the port reaches a
-// limit, it evicts only these two kinds.
+// handshake. After that, it is an outsider until one of its requests is authenticated. When the port reaches
+// a limit, it evicts only these two kinds.
 
 import { constants } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import type { TlsPair } from '../tls/files.ts'
 import { isLoopback, listen } from './listen.ts'
 
 export interface PortLimits {
-  /** Beyond this number, a new connection evicts strangers, or is closed immediately if there are none. */
+  /** Beyond this number, a new connection evicts outsiders, or is closed immediately if there are none. */
   readonly connectionsMax: number
 
   /** Maximum number of connections whose protocol is not known yet. */
@@ -118,8 +118,8 @@ export class Port {
   /** Arrivals by `connectionKey`, oldest first. */
   readonly #arrivals = new Map<string, Arrival>()
 
-  /** Each stranger's remote address, oldest first. Those that have since authenticated are removed lazily. */
-  readonly #strangers = new Map<Socket, string>()
+  /** Each outsider's remote address, oldest first. Those that have since authenticated are removed lazily. */
+  readonly #outsiders = new Map<Socket, string>()
 
   #connectionCount = 0
   #tls: TlsServer | null = null
@@ -197,7 +197,7 @@ export class Port {
     }
 
     if (this.#connectionCount >= this.#limits.connectionsMax) {
-      const evictedCount = this.#evictStrangers()
+      const evictedCount = this.#evictOutsiders()
       if (evictedCount === 0) {
         socket.destroy()
         return
@@ -224,8 +224,8 @@ export class Port {
 
   #serve(socket: Socket, protocol: Protocol): void {
     this.#removeArrival(connectionKey(socket))
-    this.#strangers.set(socket, socket.remoteAddress ?? '')
-    socket.once('close', () => this.#strangers.delete(socket))
+    this.#outsiders.set(socket, socket.remoteAddress ?? '')
+    socket.once('close', () => this.#outsiders.delete(socket))
 
     handOver(this.#http, socket, protocol)
   }
@@ -262,14 +262,14 @@ export class Port {
   }
 
   /** Returns the number of connections that it closed. */
-  #evictStrangers(): number {
-    for (const socket of this.#strangers.keys()) {
-      if (this.#listener.isAdmitted(socket)) this.#strangers.delete(socket)
+  #evictOutsiders(): number {
+    for (const socket of this.#outsiders.keys()) {
+      if (this.#listener.isAdmitted(socket)) this.#outsiders.delete(socket)
     }
 
-    const victims = chooseVictims([...this.#strangers], ([, address]) => address)
+    const victims = chooseVictims([...this.#outsiders], ([, address]) => address)
     for (const [socket] of victims) {
-      this.#strangers.delete(socket)
+      this.#outsiders.delete(socket)
       socket.destroy()
     }
     return victims.length

@@ -270,15 +270,15 @@ test("unauthenticated clients that acknowledge no responses do not reduce an ide
 
   // The error quotes the path, and so is sent in parts.
   const path = JSON.stringify('\u0001'.repeat(200))
-  const strangers: RawSocket[] = []
+  const outsiders: RawSocket[] = []
   for (let host = 2; host < 10; host++) {
     const socket = await RawSocket.open(secure.url(1), { autoPong: false, localAddress: `127.0.0.${host}` })
     for (let id = 1; id <= 1_000; id++) socket.webSocket.send(`["call",${id},${path}]`)
-    strangers.push(socket)
+    outsiders.push(socket)
   }
 
   // A node sends pongs to signal that it has stopped reading a connection.
-  await waitUntil(() => strangers.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
+  await waitUntil(() => outsiders.some(({ heads }) => heads.filter(([type]) => type === 'pong').length > 1))
 
   // After a slow handshake, our own client would use HTTP, where this budget does not apply.
   using ann = await RawSocket.open(secure.url(1))
@@ -290,7 +290,7 @@ test("unauthenticated clients that acknowledge no responses do not reduce an ide
       () => `${gates.length} calls run`,
     )
   } finally {
-    for (const socket of strangers) socket.webSocket.terminate()
+    for (const socket of outsiders) socket.webSocket.terminate()
     openGates()
   }
 

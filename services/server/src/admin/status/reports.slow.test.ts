@@ -83,10 +83,10 @@ test('damaged and foreign messages are ignored', async (context) => {
   ].map((values) => JSON.stringify({ ...report, name: 'wrong', ...values }))
 
   const badMessages = ['', '{', 'null', '{}', '\xff', ...unusable]
-  const stranger = await context.network.node(2).join('demo.status', () => {})
+  const intruder = await context.network.node(2).join('demo.status', () => {})
 
   for (const message of [JSON.stringify(report), ...badMessages]) {
-    await waitUntil(() => stranger.send(Buffer.from(message, 'latin1')))
+    await waitUntil(() => intruder.send(Buffer.from(message, 'latin1')))
   }
 
   // The report of node 3 arrives after all these messages.
@@ -96,7 +96,7 @@ test('damaged and foreign messages are ignored', async (context) => {
   is(knownNodes(context)[1]?.name, 'host 2')
 
   await last.close()
-  await stranger.close()
+  await intruder.close()
 })
 
 test('a report is dropped if the queue is full, and a later report arrives', async (context) => {
