@@ -234,6 +234,7 @@ test('an exhausted stack undoes the entry and stops the replica', () => {
 
   assert.is(error.code, 'MachineFailed')
   assert.match(error.message, /failed at entry 2, in the command 'recurse' .*call stack/)
+  assert.match(error.message, 'node --stack-size=')
   assert.equal(state.snapshot(), before)
 })
 

@@ -69,6 +69,10 @@ function isExhaustion(error: unknown): boolean {
   return isError(error) && error.name === 'RangeError' && exhaustionPattern.test(error.message)
 }
 
+function isStackOverflow(error: Error): boolean {
+  return isExhaustion(error) && error.message.includes('call stack')
+}
+
 /**
  * Returns `thrown` if it is safe to inspect, and a `TypeError` otherwise. A reducer can throw any value,
  * including an object whose getters throw in turn.
@@ -98,6 +102,12 @@ function findHint(thrown: unknown, message: string): string | null {
   }
   if (!isError(thrown)) return null
 
+  if (isStackOverflow(thrown)) {
+    return (
+      'unless the recursion is endless, a larger stack can be enough. Start every replica with ' +
+      '"node --stack-size=KB", and stay below the limit that "ulimit -s" shows'
+    )
+  }
   if (revokedDraftPattern.test(message)) {
     return (
       'a part of the state was used after its reducer or Table.update had returned. ' +
