@@ -599,6 +599,9 @@ importers:
       '@quorate/storage':
         specifier: workspace:*
         version: link:../../packages/storage
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../../packages/util
       asn1js:
         specifier: ^4.1.0
         version: 4.1.0

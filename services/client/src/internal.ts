@@ -1,12 +1,6 @@
 // Exports of `@quorate/client/internal`. They are meant for our own packages, and may change in any release.
 
-export {
-  type Explanation,
-  findUnitOfName,
-  formatExplanation,
-  recognizeCopies,
-  TransientMap,
-} from '@quorate/util'
+export { findUnitOfName } from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {

@@ -1,6 +1,6 @@
 // The errors that any layer of the server can throw to reject a request.
 
-import { recognizeCopies } from '@quorate/client/internal'
+import { recognizeCopies } from '@quorate/util'
 
 /** Responses with these statuses tell the client when to retry, unless the error brings its own headers. */
 const retryableStatuses = [429, 503, 504]

@@ -11,8 +11,8 @@
 // Identities, users and outsiders are the three kinds of client, which clients.ts defines.
 
 import { getHeapStatistics } from 'node:v8'
-import { TransientMap } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
+import { TransientMap } from '@quorate/util'
 import { type ClientKind, findKind, outsidersShare } from './clients.ts'
 import { orderForEviction } from './eviction.ts'
 import { RunningCalls } from './running-calls.ts'

@@ -6,13 +6,8 @@
 // on the client.
 
 import type { IncomingMessage } from 'node:http'
-import {
-  formatMessage,
-  frameLimits,
-  messageSeparator,
-  parseMessage,
-  TransientMap,
-} from '@quorate/client/internal'
+import { formatMessage, frameLimits, messageSeparator, parseMessage } from '@quorate/client/internal'
+import { TransientMap } from '@quorate/util'
 import type { WebSocket } from 'ws'
 import type { Admitted } from '../../access/admission.ts'
 import type { Target } from '../../dispatch/services.ts'

@@ -1,9 +1,9 @@
 // Simulates an operator who blindly follows the advice in the status, after each history of failures and
 // under each quorum policy. The group must recover, and keep its data unless the advice warned of a loss.
 
-import { formatExplanation } from '@quorate/client/internal'
 import type { QuorumPolicy } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
+import { formatExplanation } from '@quorate/util'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, throws, unreachable } from 'uvu/assert'
 import { RequestError } from '../../errors.ts'

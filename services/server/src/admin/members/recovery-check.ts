@@ -5,8 +5,8 @@
 // the group is known to be blocked, and this node has the best data that is left.
 
 import type { NodeReport, RecoveryPlan } from '@quorate/client'
-import { formatExplanation } from '@quorate/client/internal'
 import type { ReplicaStatus } from '@quorate/core'
+import { formatExplanation } from '@quorate/util'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'

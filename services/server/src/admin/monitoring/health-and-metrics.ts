@@ -3,8 +3,8 @@
 // `/healthz` makes a round trip through the group, whereas `/readyz` only consults this node's own status.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { formatExplanation } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'
+import { formatExplanation } from '@quorate/util'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import { allow } from '../../adapters/http/access.ts'

@@ -8,10 +8,10 @@
 
 import { hostname } from 'node:os'
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
-import { formatExplanation } from '@quorate/client/internal'
 import type { ConfiguredNode } from '@quorate/cmap-config'
 import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quorate/core'
 import { describeRing, protocolVersions } from '@quorate/core/internal'
+import { formatExplanation } from '@quorate/util'
 import type { NewEvent } from '../../service/reports.ts'
 import { DrainRecorder } from './drain-events.ts'
 import { explainRecoveries } from './histories.ts'

@@ -4,9 +4,10 @@
 // such a round failed. Some obstacles need a decision from the operator; see docs/operate/incidents.md.
 
 import type { Problem } from '@quorate/client'
-import { type Explanation, formatBytes, formatExplanation } from '@quorate/client/internal'
+import { formatBytes } from '@quorate/client/internal'
 import type { Obstacle, Replica, ReplicaStatus } from '@quorate/core'
 import { explainObstacle as explainGenericObstacle, formatAsClause } from '@quorate/core/internal'
+import { type Explanation, formatExplanation } from '@quorate/util'
 import { cliName } from '../../service/cli-name.ts'
 import { explainWithQdevice, mentionQdevice } from './qdevice.ts'
 

@@ -9,8 +9,8 @@
 
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
-import { formatExplanation } from '@quorate/client/internal'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
+import { formatExplanation } from '@quorate/util'
 import { Scope } from '../../access/prefixes.ts'
 import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
 import { type Timeline, truncateMessage } from './timeline.ts'

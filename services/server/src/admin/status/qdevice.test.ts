@@ -1,9 +1,9 @@
 // While Corosync waits for its qdevice, it delivers nothing and responds to nobody. Each problem that this
 // causes must name the qdevice, whatever the group's policy.
 
-import { formatExplanation } from '@quorate/client/internal'
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { ReplicaStatus } from '@quorate/core'
+import { formatExplanation } from '@quorate/util'
 import { test } from 'uvu'
 import { is, match, not } from 'uvu/assert'
 import type { ServiceNode } from '../../service/service-node.ts'

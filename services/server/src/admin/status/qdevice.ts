@@ -2,8 +2,8 @@
 // can delay any new ring. If it arbitrates between two hosts, the usual ways to regain a quorum also do not
 // work, and test/deploy/hosts/qdevice.all.test.ts verifies our advice for that case by following it.
 
-import type { Explanation } from '@quorate/client/internal'
 import type { Obstacle } from '@quorate/core'
+import type { Explanation } from '@quorate/util'
 
 const cancelWaitCommand = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
 

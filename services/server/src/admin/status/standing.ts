@@ -10,7 +10,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import { formatRoughDuration } from '@quorate/client/base'
-import { formatExplanation } from '@quorate/client/internal'
+import { formatExplanation } from '@quorate/util'
 import { cliName } from '../../service/cli-name.ts'
 import { isReplaced, mayShareHistory } from './histories.ts'
 import { mtuHint } from './links.ts'

@@ -7,7 +7,7 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { formatExplanation } from '@quorate/client/internal'
+import { formatExplanation } from '@quorate/util'
 import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain } from '../command-line/index.ts'
 import { GroupClient } from './group-client.ts'

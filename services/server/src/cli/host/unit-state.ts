@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import type { Explanation } from '@quorate/client/internal'
+import type { Explanation } from '@quorate/util'
 import { plain } from '../command-line/index.ts'
 import { corosyncPaths, locateAccessFile } from './corosync-conf.ts'
 

@@ -1,7 +1,7 @@
 // The `recover` command, the last resort for a group that has lost its majority for good (R5.57).
 
 import { type RecoveryPlan, ServiceError } from '@quorate/client'
-import { formatExplanation } from '@quorate/client/internal'
+import { formatExplanation } from '@quorate/util'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { findServiceProblem } from '../../host/unit-state.ts'

@@ -1,7 +1,7 @@
 // The `reset` command, with which an operator gives up one node's data, so that the node fetches the group's.
 
 import type { Status } from '@quorate/client'
-import { formatExplanation } from '@quorate/client/internal'
+import { formatExplanation } from '@quorate/util'
 import { findDependence } from '../../../admin/members/remaining-voters.ts'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'

@@ -5,7 +5,7 @@
 // and could not read root's files.
 
 import { isAbsolute } from 'node:path'
-import { formatExplanation } from '@quorate/client/internal'
+import { formatExplanation } from '@quorate/util'
 import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { runAsUser } from '../../host/run-as-user.ts'
