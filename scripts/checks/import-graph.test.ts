@@ -1,9 +1,10 @@
-// Checks the import rules that the linter cannot express concisely: the size of cycles, the order of the
-// server's layers, and that packages stay independent of our scripts.
+// Checks the import rules that the linter cannot express concisely: the border between packages/ and
+// services/, the size of cycles, the order of the server's layers, and that packages stay independent of our
+// scripts.
 
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pathsBelow, root } from '@quorate/test-support/workspace'
+import { packageFolders, pathsBelow, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 
@@ -45,6 +46,66 @@ const findImports = (isForbidden: (path: string, imported: string) => boolean): 
       .filter((imported) => isForbidden(path, imported))
       .map((imported) => `${path} imports ${imported}`),
   )
+
+const readManifest = (folder: string) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+
+/** The npm names of the packages in services/. */
+const serviceNames: readonly string[] = packageFolders
+  .filter((folder) => folder.startsWith('services/'))
+  .map((folder) => readManifest(folder).name)
+
+/** Returns whether an import names one of these packages, or one of their entry points. */
+const isOneOf = (names: readonly string[], imported: string): boolean =>
+  names.some((name) => `${imported}/`.startsWith(`${name}/`))
+
+const isFromServices = (imported: string): boolean =>
+  imported.startsWith('services/') || isOneOf(serviceNames, imported)
+
+/** Only the code behind `@quorate/testkit/service` may cross the border, to the testkit's optional peers. */
+function crossesBorder(path: string, imported: string): boolean {
+  if (!path.startsWith('packages/') || !isFromServices(imported)) return false
+
+  const simulatesService = path.startsWith('packages/testkit/src/virtual/service/')
+  return !(simulatesService && isOneOf(['@quorate/client', '@quorate/server'], imported))
+}
+
+test('nothing in packages/ imports from services/, except for @quorate/testkit/service', () => {
+  equal(findImports(crossesBorder), [])
+})
+
+test('the border check knows names, entry points and paths, and keeps its exception narrow', () => {
+  const simulation = 'packages/testkit/src/virtual/service/probe.ts'
+
+  for (const [path, imported, isForbidden] of [
+    ['packages/core/src/probe.ts', '@quorate/server', true],
+    ['packages/core/src/probe.test.ts', '@quorate/client/base', true],
+    ['packages/util/src/probe.ts', 'quorate', true],
+    ['packages/storage/src/probe.ts', 'services/page/src/index.ts', true],
+    ['packages/testkit/src/probe.ts', '@quorate/server', true],
+    [simulation, '@quorate/locks', true],
+    [simulation, '@quorate/server', false],
+    ['packages/storage/src/probe.ts', '@quorate/core', false],
+    ['services/locks/src/probe.ts', '@quorate/server', false],
+  ] as const) {
+    equal(crossesBorder(path, imported), isForbidden, `${path} imports ${imported}`)
+  }
+})
+
+test('a user of the testkit needs its optional peers only for the entry point of services', () => {
+  const { bin, exports } = readManifest('packages/testkit')
+  const entryPoints: string[] = [
+    ...Object.values<string>(bin).map((path) => path.replace('dist', 'src').replace(/js$/, 'ts')),
+    ...Object.values<Record<string, string>>(exports).map((paths) => paths['@quorate/source'] as string),
+  ]
+  const imports = mapImports(sources)
+
+  const needingPeers = entryPoints.filter((path) =>
+    [...findReachable(join('packages/testkit', path), imports)].some(isFromServices),
+  )
+
+  // The second entry point is internal: our own simulations use it.
+  equal(needingPeers, ['./src/service.ts', './src/simulation.ts'])
+})
 
 /** Returns the position of a file's layer in `serverLayers`, or -1 if it belongs to none. */
 const findLayer = (path: string): number =>
@@ -93,7 +154,7 @@ test('packages, services, examples and test/support import nothing from scripts'
 
 /** Returns each group of more than `cycleSizeMax` files that all import each other, directly or not. */
 function findLargeCycles(files: ReadonlyMap<string, string>): string[][] {
-  const imports = new Map([...files].map(([path, text]) => [path, listImports(path, text)]))
+  const imports = mapImports(files)
   const reachable = new Map([...files.keys()].map((path) => [path, findReachable(path, imports)]))
 
   return [...reachable].flatMap(([path, reached]) => {
@@ -101,6 +162,10 @@ function findLargeCycles(files: ReadonlyMap<string, string>): string[][] {
     // Every file in a cycle finds it, but only the first file reports it.
     return cycle.length > cycleSizeMax && cycle[0] === path ? [cycle] : []
   })
+}
+
+function mapImports(files: ReadonlyMap<string, string>): Map<string, string[]> {
+  return new Map([...files].map(([path, text]) => [path, listImports(path, text)]))
 }
 
 function findReachable(start: string, imports: ReadonlyMap<string, readonly string[]>): Set<string> {
