@@ -1,5 +1,5 @@
 // Measures how long a rolling upgrade pauses a group when `migrate` reshapes every row of an indexed table.
-// docs/framework/versions.md has the results.
+// docs/reference/performance.md has the results.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,5 +1,5 @@
 // `npm run nemesis`: runs replicas on real Corosync daemons under random faults, and checks what clients saw.
-// Design: docs/internals/nemesis.md.
+// Design: docs/internals/fault-testing.md.
 
 import { spawnSync } from 'node:child_process'
 import {

@@ -300,9 +300,6 @@ export interface ResultTable {
   readonly heading: string
   readonly titles: Titles
   readonly systems: readonly SystemName[]
-
-  /** True if the table belongs on the page with the details instead of in the guide. */
-  readonly isMinor?: true
 }
 
 const products = ['client', 'grpc', 'embedded', 'etcd'] as const
@@ -319,19 +316,16 @@ export const resultTables: readonly ResultTable[] = [
     heading: 'The floor of a write',
     titles: { write_1_ms: 'a single put, ms', write_1_follower_cpu_us: "a follower's CPU time for it, µs" },
     systems: floorSystems,
-    isMinor: true,
   },
   {
     heading: "Corosync's tuning",
     titles: listTitles(pinnedWorkloads),
     systems: pinnedSystems,
-    isMinor: true,
   },
   {
     heading: 'Writes with network delay',
     titles: listTitles(delayWorkloads),
     systems: products,
-    isMinor: true,
   },
   { heading: 'Locks and watches', titles: listTitles(lockAndWatchWorkloads), systems: products },
   { heading: 'Failures', titles: failureResults, systems: products },

@@ -153,7 +153,7 @@ async function join(pages = 0): Promise<void> {
   }
 
   // A new socket sends its request only once our event loop turns. If all clients connected within one turn,
-  // each node would see more than 1,024 silent connections, and close some of them (docs/server/limits.md).
+  // each node would see more than 1,024 silent connections, and close some of them (docs/reference/limits.md).
   const renewers: (() => void)[] = []
   for (const [index, session] of sessions.entries()) {
     renewers.push(connectClient(pickNode(index), session))

@@ -52,21 +52,11 @@ function findWorstResult(rows: RowsByName): string {
 }
 
 export function formatComparison(rows: RowsByName): string {
-  const tables = resultTables.filter(({ isMinor }) => !isMinor)
-  return [formatSections(rows, tables), '### Notes on these tables', formatNotes(rows)].join('\n\n')
-}
-
-export function formatMinorComparison(rows: RowsByName): string {
-  const tables = resultTables.filter(({ isMinor }) => isMinor)
-  return formatSections(rows, tables)
-}
-
-function formatSections(rows: RowsByName, tables: readonly ResultTable[]): string {
-  const sections = tables.flatMap(({ heading, titles, systems }) => [
+  const sections = resultTables.flatMap(({ heading, titles, systems }) => [
     `### ${heading}`,
     formatResults(rows, Object.keys(titles), systems),
   ])
-  return sections.join('\n\n')
+  return [...sections, '### Notes on these tables', formatNotes(rows)].join('\n\n')
 }
 
 export function plotComparison(rows: RowsByName): Promise<string> {

@@ -6,7 +6,7 @@ import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { renderPages } from './pages.ts'
-import { detailsPath, guidePath } from './raw-results.ts'
+import { guidePath } from './raw-results.ts'
 
 const peers = ['etcd', 'hashicorp/raft']
 
@@ -47,7 +47,7 @@ function hasRightFactor({ title, ours, peer, factor }: PrintedResult): boolean {
 }
 
 /** Guards against a check that passes only because it has parsed too few results. */
-const resultsMinByPage = { 'README.md': 10, [guidePath]: 10, [detailsPath]: 3 }
+const resultsMinByPage = { 'README.md': 10, [guidePath]: 10 }
 
 for (const [path, resultsMin] of Object.entries(resultsMinByPage)) {
   test(`each factor in ${path} follows from the numbers in its row`, () => {
@@ -61,9 +61,9 @@ for (const [path, resultsMin] of Object.entries(resultsMinByPage)) {
 
 test('README.md shows at most ten results, and one of them is the worst of our client', () => {
   const results = [...parseResults(read('README.md'))]
-  const guideLines = (read(guidePath) + read(detailsPath)).split('\n')
+  const guideLines = read(guidePath).split('\n')
 
-  // The first system in each of the guides' tables is our client or an embedded replica.
+  // The first system in each of the guide's tables is our client or an embedded replica.
   const firstFactors = guideLines.flatMap((line) => /^\|[^|]+\| [\d,.]+ \(([\d.]+)×\)/.exec(line)?.[1] ?? [])
   const worstFactor = Math.min(...firstFactors.map(Number))
 

@@ -1,19 +1,14 @@
-// Generates the measured parts of README.md and of the performance guides, and their plots, from the raw
+// Generates the measured parts of README.md and of the performance guide, and its plots, from the raw
 // results. A generated part lies between the comments `<!-- measured: NAME -->` and `<!-- measured: end -->`.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
 import { benchNames } from '../../scripts/bench/bench.ts'
-import {
-  formatComparison,
-  formatMinorComparison,
-  formatReadmeComparison,
-  plotComparison,
-} from './comparison.ts'
+import { formatComparison, formatReadmeComparison, plotComparison } from './comparison.ts'
 import { formatCoresTable, formatLatencyTable, plotLoad } from './load.ts'
 import { formatRaft, formatReadmeRaft } from './raft.ts'
-import { detailsPath, guidePath, readRows, resultsFolder } from './raw-results.ts'
+import { guidePath, readRows, resultsFolder } from './raw-results.ts'
 import { formatSources, formatSummary } from './summary.ts'
 
 /** The benchmarks of the framework itself, from its bindings upward. */
@@ -35,11 +30,8 @@ export async function renderPages(): Promise<Record<string, string>> {
       raft: formatRaft(raft),
       load: formatLatencyTable(load),
       comparison: formatComparison(comparison),
-    }),
-    [detailsPath]: fillPage(detailsPath, {
       framework: await formatSummary(frameworkBenches),
       cores: formatCoresTable(load),
-      comparison: formatMinorComparison(comparison),
       others: await formatSummary(otherBenches),
       sources: formatSources(),
     }),

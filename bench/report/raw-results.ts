@@ -15,10 +15,9 @@ export type RowsByName = ReadonlyMap<string, Row>
 
 export const resultsFolder = 'docs/performance'
 export const guidePath = 'docs/reference/performance.md'
-export const detailsPath = 'docs/reference/performance-details.md'
 
 /** A report may change these, so that several benchmarks in a row can measure the same commit. */
-const reportPaths = [resultsFolder, guidePath, detailsPath, 'README.md']
+const reportPaths = [resultsFolder, guidePath, 'README.md']
 
 /** @throws {Error} if the working tree has other changes than those of earlier reports */
 export function findCleanCommit(): string {

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They use only /metrics, which needs no token, and expect that the name of each scrape job
-# starts with "quorate". See section 5 of docs/operate/deploy.md.
+# starts with "quorate". See docs/operate/monitoring.md.
 #
 # Each node reports the problems of all nodes. So most rules drop the label "instance", and one problem is one alert.
 # A node may be away for five minutes, which is enough for an upgrade or a reboot.

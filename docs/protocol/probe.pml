@@ -1,5 +1,5 @@
 /*
- * A model of reads in the ring (reads.md, R12.2 to R12.4) for Spin. `npm run test:all -- protocol-model` visits all its
+ * A model of reads in the ring (README.md, R12.2 to R12.4) for Spin. `npm run test:all -- protocol-model` visits all its
  * states, and checks that no read misses an entry that was confirmed before it started.
  *
  * The reader is one of three voters, a learner beside them, or the only voter. It starts two reads, and stays in epoch b,

@@ -1,5 +1,5 @@
 /*
- * A model of reads on the direct channel (reads.md, R12.4, R12.6 and R12.7) for Spin. `npm run test:all --
+ * A model of reads on the direct channel (README.md, R12.4, R12.6 and R12.7) for Spin. `npm run test:all --
  * protocol-model` visits all its states, and checks that no read misses an entry that was committed before it started.
  *
  * The model has three voters, a reader that is one of them or a learner, two reads and two ASKs. The reader stays in

@@ -1,5 +1,5 @@
 /*
- * A model of recovery (recovery.md, R5.57 to R5.60) for Spin. `npm run test:all -- protocol-model` visits all its states.
+ * A model of recovery (membership.md, R5.57 to R5.60) for Spin. `npm run test:all -- protocol-model` visits all its states.
  * It checks that:
  *
  * - a replica commits nothing more for its group once it has received the id of a later group with its origin;

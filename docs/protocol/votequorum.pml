@@ -1,5 +1,5 @@
 /*
- * A model of the policy `votequorum` (votequorum.md, R5.21, R5.22, R5.44, R5.45) for Spin. `npm run test:all --
+ * A model of the policy `votequorum` (membership.md, R5.21, R5.22, R5.44, R5.45) for Spin. `npm run test:all --
  * protocol-model` visits all its states. It checks that each epoch that commits continues all earlier ones that have
  * committed, and that none of those can still commit.
  *

@@ -22,7 +22,7 @@ export async function describeCommandLine(): Promise<string> {
 
   return `# Command line
 
-This page has the \`--help\` of each command of [\`quorate\`](../../services/quorate/README.md).
+This page has the \`--help\` of each command of [\`quorate\`](../operate/deploy.md#the-cli).
 
 ${fence(root?.help ?? '')}
 

@@ -21,7 +21,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
   'majority-elsewhere':
     'Missing nodes report a majority, so `recover` would replace a working group. Restore the network instead.',
-  'memory-full': 'The command would add to a state that has reached [its limit](limits.md).',
+  'memory-full':
+    'The command would add to a state that has reached [its limit](limits.md#the-size-of-the-state).',
   'metadata-full': "The group's identities and certificates have reached their limit.",
   'no-ca': 'TLS is not enabled, so there is no CA.',
   'last-copies': 'The playground wipes a node only while the two others are up.',

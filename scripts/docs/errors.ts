@@ -13,7 +13,7 @@ export function describeErrors(): string {
   return `# Error codes
 
 Applications should look at the \`code\` of an error. Its message is for people, and says what to do. If a command fails, its
-\`outcome\` says whether you can [safely submit it again](../core/failures.md).
+\`outcome\` says whether you can [safely submit it again](../framework/replicas.md#handle-failures).
 
 ## HTTP responses
 
@@ -56,7 +56,7 @@ ${formatClientErrors()}
 ## Replicas
 
 \`@quorate/core\` and \`@quorate/storage\` throw a \`QuorateError\`. Other pages say what to do at errors of [the
-disk](../operate/incidents.md#a-disk-fails-or-the-data-directory-does-not-open) and of [Corosync](../internals/corosync.md#errors).
+disk](../operate/incidents.md#a-disk-fails-or-the-data-directory-does-not-open) and of [Corosync](bindings.md#errors).
 
 ${formatReplicaErrors()}`
 }

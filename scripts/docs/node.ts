@@ -29,7 +29,7 @@ export async function describeSettings(url: string): Promise<string> {
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
-[Configuration](../framework/settings.md) says how changes spread. Names with \`Ms\` are milliseconds.
+[The guide to settings](../framework/settings.md) says how changes spread. Names with \`Ms\` are milliseconds.
 Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operators need the
 [advanced settings](#advanced-settings-of-the-group).
 
@@ -73,7 +73,7 @@ export async function describeMetrics(
 
   return `# Metrics
 
-Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../operate/deploy.md#alerts) has the rules for
+Each node serves \`GET /metrics\` in the format of Prometheus. [Monitoring](../operate/monitoring.md#alerts) has the rules for
 alerts.
 
 ## /metrics

@@ -1,4 +1,4 @@
-// Messages that Corosync skips when the ring changes. The facts F1 to F10 are defined in docs/protocol, and
+// Messages that Corosync skips when the ring changes. The facts F1 to F10 are defined in docs/internals/corosync.md, and
 // docs/internals/corosync.md lists their evidence.
 
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,4 +1,4 @@
-// Runs the command in docs/server/deploy.md, which bundles a service with the packages as they would be
+// Runs the command in docs/services/write-a-service.md, which bundles a service with the packages as they would be
 // published. The bundle then runs without access to any node_modules.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
@@ -46,7 +46,7 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
-  const page = readFileSync(join(root, 'docs/server/deploy.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/services/write-a-service.md'), 'utf8')
   const [command] = /^npx quorate-build [^`]*/m.exec(page) ?? []
   ok(command, 'the page has the command')
 

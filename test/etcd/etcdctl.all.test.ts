@@ -147,23 +147,24 @@ test('the commands for members, status, health, hashes, alarms and defragmentati
   match(await etcdctl('user list'), /Unimplemented.*"quorate token"/)
 })
 
-/** Returns the first example of a page that uses the socket, for a socket in `folder`. */
-function readExample(page: string): string {
-  const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8')
+/** Returns the first example after a heading of the page that uses the socket, for a socket in `folder`. */
+function readExample(heading: string): string {
+  const page = readFileSync(new URL('../../docs/services/etcd.md', import.meta.url), 'utf8')
+  const text = page.slice(page.indexOf(heading))
   const [, example = 'false'] = /```sh\n([^`]*unix:[^`]*)```/.exec(text) ?? []
   return example.replaceAll('/run/quorate', folder).replace(/^quorate .*/m, '')
 }
 
 for (const binary of ['etcdctl', 'oldEtcdctl'] as const) {
-  test(`root needs no token at the socket: the pages' examples work with ${binary}`, async () => {
+  test(`root needs no token at the socket: the page's examples work with ${binary}`, async () => {
     await using _ = await openOperatorSocket(group.node(1).app, join(folder, 'operator'))
     const home = temporaryFolder('home')
     const PATH = `${dirname(peers[binary])}:${process.env['PATH']}`
     const extraEnv = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
-    const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', extraEnv)
+    const runExample = (heading: string) => run('sh', ['-ec', `cd; ${readExample(heading)}`], '', extraEnv)
 
-    is(await runExample('docs/services/etcd.md'), 'OK')
-    match(await runExample('docs/operations/move-from-etcd.md'), /^Snapshot saved/)
+    is(await runExample("# etcd's API"), 'OK')
+    match(await runExample('### Go back'), /^Snapshot saved/)
 
     const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])
     is(JSON.parse(status).revision, group.node(1).replica.part('store').state.revision)

@@ -1,4 +1,4 @@
-// docs/operations/move-from-etcd.md, step by step: Patroni and Traefik keep running while they move from an
+// "Move from etcd" in docs/services/etcd.md, step by step: Patroni and Traefik keep running while they move from an
 // etcd to the store, and back. Both use the address of a TCP proxy.
 
 import type { ChildProcess } from 'node:child_process'

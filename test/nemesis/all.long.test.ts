@@ -1,5 +1,5 @@
 // Runs all services concurrently on three real daemons, for 30 seconds of faults in short rounds
-// (docs/internals/nemesis.md).
+// (docs/internals/fault-testing.md).
 
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
 // Runs the lock service on three real daemons with a single fault, and then 15 seconds of random faults
-// (docs/internals/nemesis.md).
+// (docs/internals/fault-testing.md).
 
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'

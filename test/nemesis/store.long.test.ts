@@ -1,4 +1,4 @@
-// Runs the store on three real daemons under 30 seconds of random faults (docs/internals/nemesis.md).
+// Runs the store on three real daemons under 30 seconds of random faults (docs/internals/fault-testing.md).
 
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'

@@ -1,4 +1,4 @@
-// Two hosts on real daemons, each of which is recovered while the other is off (docs/protocol/recovery.md).
+// Two hosts on real daemons, each of which is recovered while the other is off (docs/protocol/membership.md).
 // The last tests cover `fenced`, which lets one of the hosts continue without a recovery.
 
 import { rmSync } from 'node:fs'

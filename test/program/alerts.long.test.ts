@@ -369,14 +369,14 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
 
 // The remaining tests check the data that the tests above collected.
 
-test('each rule has fired, and has a severity, a summary, a fix, and an entry in docs/operate/deploy.md', () => {
+test('each rule has fired, and has a severity, a summary, a fix, and an entry in docs/operate/monitoring.md', () => {
   equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
 
-  const page = readFileSync(new URL('../../docs/operate/deploy.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/operate/monitoring.md', import.meta.url), 'utf8')
   for (const { alert, labels, annotations } of rules) {
     ok(['warning', 'critical'].includes(labels.severity), alert)
     equal(Object.keys(annotations), ['summary', 'hint'], alert)
-    ok(page.includes(`\`${alert}\``), `docs/operate/deploy.md lacks ${alert}`)
+    ok(page.includes(`\`${alert}\``), `docs/operate/monitoring.md lacks ${alert}`)
   }
 })
 

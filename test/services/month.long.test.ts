@@ -1,5 +1,5 @@
 // A month of schedules, renewals and expiries: the machine of `quorate serve` on three replicas, on virtual
-// time. One node is killed each day, and all of them each week. See docs/internals/nemesis.md.
+// time. One node is killed each day, and all of them each week. See docs/internals/fault-testing.md.
 
 import type { JobSpec } from '@quorate/client'
 import { openReplica, type Replica } from '@quorate/core'

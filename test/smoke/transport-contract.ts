@@ -1,4 +1,4 @@
-// Runs the test suite for transports (docs/internals/transport.md) on real Corosync. The in-memory network
+// Runs the test suite for transports (docs/internals/corosync.md) on real Corosync. The in-memory network
 // passes the same tests.
 
 import { transportContract } from '@quorate/core/contracts'

@@ -1,4 +1,4 @@
-// Follows "A command that stops every replica" in docs/framework/versions.md.
+// Follows "A command that stops every replica" in docs/operate/incidents.md.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

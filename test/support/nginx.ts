@@ -13,11 +13,11 @@ import { root } from './workspace.ts'
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
 if (!hasNginx) console.error('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
 
-/** The directives that docs/internals/websocket.md recommends for forwarding WebSocket upgrades. */
+/** The directives that docs/reference/http.md recommends for forwarding WebSocket upgrades. */
 export const upgradeDirectives: string = readUpgradeDirectives()
 
 function readUpgradeDirectives(): string {
-  const page = readFileSync(join(root, 'docs/internals/websocket.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/reference/http.md'), 'utf8')
   const directives = page.match(/proxy_(http_version|set_header) .*/g) ?? []
   return directives.join(' ')
 }

@@ -1,4 +1,4 @@
-// A minimal client for the protocol in docs/internals/websocket.md that shares no code with
+// A minimal client for the protocol in docs/reference/http.md that shares no code with
 // `@quorate/client`. It neither retries nor falls back to HTTP.
 //
 // A frame holds one or more messages. Each message has a *head*, which is a JSON array such as

@@ -37,7 +37,7 @@ const apiMenus = packages.map(({ text, link }) => [
 
 export default defineConfig({
   title: 'Quorate',
-  description: 'Jobs, locks, settings and replicated state machines on a Corosync cluster',
+  description: 'Replicated state machines in TypeScript on Corosync',
   srcDir: 'dist/pages',
   outDir: 'dist/html',
   cacheDir: 'dist/cache',
@@ -66,9 +66,8 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: 'Tutorial', link: '/docs/start/tutorial' },
-      { text: 'Guides', link: '/docs/#guides' },
-      { text: 'Reference', link: '/docs/#reference' },
-      { text: 'Explanations', link: '/docs/#explanations' },
+      { text: 'Manual', link: '/docs/' },
+      { text: 'Incidents', link: '/docs/operate/incidents' },
       { text: 'API', link: '/api/' },
     ],
     sidebar: {

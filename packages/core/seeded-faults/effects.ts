@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which replicas perform effects (docs/protocol/effects.md).
+// Seeded faults in the rules by which replicas perform effects (docs/protocol/state.md).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which an operator recovers a group (docs/protocol/recovery.md).
+// Seeded faults in the rules by which an operator recovers a group (docs/protocol/membership.md).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

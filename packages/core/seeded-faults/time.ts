@@ -1,4 +1,4 @@
-// Seeded faults in the rules for time (docs/protocol/time.md) and for revisions (R10.7).
+// Seeded faults in the rules for time (docs/protocol/state.md) and for revisions (R10.7).
 
 import type { FaultyRule } from './faulty-rule.ts'
 

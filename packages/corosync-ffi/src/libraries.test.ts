@@ -61,27 +61,25 @@ for (const { library, header } of headers) {
 
 const mappings = [
   {
-    folder: 'cpg-transport',
     header: 'cpg.h',
     names: /(?<=cs_error_t )cpg_\w+|cpg_\w+_fn\b|\bCPG_(?!\w*MAX)\w+/g,
   },
   {
-    folder: 'cmap-config',
     header: 'cmap.h',
     names: /cmap_(track|init|dispatch)\w*(?=\()|cmap_notify_\w+|CMAP_(TRACK|MAP)_\w+/g,
   },
 ] as const
 
-for (const { folder, header, names } of mappings) {
+for (const { header, names } of mappings) {
   const file = findHeader(header) ?? ''
   const headerTest = file === '' ? test.skip : test
 
-  headerTest(`the README of ${folder} maps the calls, callbacks and flags of ${header}`, () => {
-    const readme = readFileSync(new URL(`../../${folder}/README.md`, import.meta.url), 'utf8')
+  headerTest(`the manual maps the calls, callbacks and flags of ${header}`, () => {
+    const page = readFileSync(new URL('../../../docs/reference/bindings.md', import.meta.url), 'utf8')
     const declared = normalize(readFileSync(file, 'utf8')).match(names)
 
     equal(
-      declared?.filter((name) => !readme.includes(`\`${name}\``)),
+      declared?.filter((name) => !page.includes(`\`${name}\``)),
       [],
     )
   })

@@ -1,6 +1,6 @@
 // Finds slow consumers: other processes on this node that leave their CPG messages unread. Corosync queues
 // such messages without any limit, and publishes the length of each connection's queue in its statistics map
-// (see "Configuration: CMAP" in docs/internals/corosync.md), under keys of this form:
+// (see "How the map behaves" in docs/reference/bindings.md), under keys of this form:
 //
 //   stats.ipcs.service2.PID.ADDRESS.queued
 

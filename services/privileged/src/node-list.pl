@@ -1,5 +1,5 @@
 # The editor, which changes the node list in corosync.conf on behalf of the service. Like the launcher, it runs
-# as root. README.md explains what it trusts.
+# as root. docs/operate/security.md explains what it trusts.
 #
 # Its arguments are three directories: the one that contains corosync.conf, the service's data directory, and a
 # private directory that serves as a lock. Only root may read the last one, because any reader could lock it.

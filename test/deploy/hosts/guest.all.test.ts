@@ -219,7 +219,6 @@ test('the steps in deploy.md sandbox Corosync and admit the user', async () => {
 
   await runCase('sandbox')
   await runCase('attach')
-  await runCase('latency')
   await untilReady()
   for (const id of [1, 2]) await untilOutput(id, 'quorate doctor', /^ok +sandbox /m)
 })

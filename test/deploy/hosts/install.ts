@@ -8,6 +8,7 @@ import { waitUntil } from '../../support/wait-until.ts'
 import { root } from '../../support/workspace.ts'
 import { attackService } from './attacks.ts'
 import {
+  backupsPage,
   deployPage,
   greeting,
   host,
@@ -94,8 +95,9 @@ test('section 2 has at most five commands', () => {
   ok(commands.length > 0 && commands.length <= 5, commands.join('\n'))
 })
 
-test('deploy.md opens the hosts to the network, and upgrades them', async () => {
+test('deploy.md opens the hosts to the network and upgrades them, and backups.md backs them up', async () => {
   await runPage(deployPage.slice(opening))
+  await runPage(backupsPage)
   is(await greeting(3), 'hello')
   match(await host(1).run('quorate members'), /^3 .* ready .* 0\.3\.0 /m)
 })

@@ -1,5 +1,5 @@
 // Two hosts run under pcs with the `votequorum` policy, and one is left alone. Each test follows the advice
-// from Quorate or from docs/operate/two-hosts.md until both hosts vote again.
+// from Quorate or from docs/operate/incidents.md until both hosts vote again.
 
 import { is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -95,7 +95,7 @@ test('the host that handed over reports that the other one has newer data', asyn
   await expectHealth('newer')
 })
 
-test('without pcs, the command in two-hosts.md cancels the wait', async () => {
+test('without pcs, the command in incidents.md cancels the wait', async () => {
   await returnAlone('cancelled')
 
   await runCase('cancel-wait')
@@ -153,7 +153,7 @@ test('a failed disk is replaced without `recover` while the other host keeps run
   await expectHealth('replaced')
 })
 
-test('if the host that stopped last loses its disk, both hosts wait and suggest the command in two-hosts.md', async () => {
+test('if the host that stopped last loses its disk, both hosts wait and suggest the command in incidents.md', async () => {
   await host(1).run('systemctl stop quorate')
   await write(2, 'only-on-b')
   await host(2).run(`systemctl stop quorate; ${moveDataAway}`)
@@ -168,7 +168,7 @@ test('if the host that stopped last loses its disk, both hosts wait and suggest 
   await expectHealth('replaced')
 })
 
-test('without two_node, two-hosts.md gives one host a quorum, and the status says how to avoid that', async () => {
+test('without two_node, incidents.md gives one host a quorum, and the status says how to avoid that', async () => {
   const setTwoNode = async (value: number): Promise<void> => {
     for (const target of hosts) {
       await target.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)

@@ -25,6 +25,7 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
 }
 
 export const deployPage = readPage('operate/deploy.md')
+export const backupsPage = readPage('operate/backups.md')
 export const clusterPage = readPage('operate/cluster.md')
 export const incidentsPage = readPage('operate/incidents.md')
 const cases = readCases()

@@ -1,5 +1,5 @@
 // The workload for long runs. It exercises keys, watches, locks and jobs on one cluster of `quorate serve`,
-// while a simulated operator does maintenance. See docs/internals/nemesis.md.
+// while a simulated operator does maintenance. See docs/internals/fault-testing.md.
 //
 // The run is divided into *rounds*, each of which starts with an empty store, and ends by checking and
 // discarding its history. This lets the run last for hours, which is long enough to reveal a memory leak on

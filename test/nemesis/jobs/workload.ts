@@ -1,6 +1,6 @@
 // The workload for scheduled jobs. Each node runs `quorate serve`, and the jobs append lines to the *record*,
 // a file outside the cluster that shows what really ran. At the end, both the record and the service's own
-// *history* of runs must agree with the jobs' policies. See docs/internals/nemesis.md.
+// *history* of runs must agree with the jobs' policies. See docs/internals/fault-testing.md.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

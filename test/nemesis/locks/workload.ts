@@ -1,6 +1,6 @@
 // The workload for the lock service. Each node runs `quorate serve` and a client process, and both are
 // subject to faults. The clients compete for a few locks, and use their fencing tokens to access a simulated
-// resource. See docs/internals/nemesis.md.
+// resource. See docs/internals/fault-testing.md.
 
 import { join } from 'node:path'
 import {

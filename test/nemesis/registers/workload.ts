@@ -1,5 +1,5 @@
 // The workload that tests the framework itself, without a service on top. Each node runs a bare replica of a
-// map of registers, which clients read, write and compare-and-set. See docs/internals/nemesis.md.
+// map of registers, which clients read, write and compare-and-set. See docs/internals/fault-testing.md.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

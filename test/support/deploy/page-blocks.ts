@@ -8,7 +8,8 @@
 //   not-run     skip: the commands need something that tests lack, such as a clone or the internet
 //   case=NAME   with any of the above: use the block only in the test that runs the case NAME
 //
-// In a block, `--token …` stands for the join token that the last command printed.
+// TypeScript examples have no marks, because `npm run check` compiles them. In a block, `--token …` stands
+// for the join token that the last command printed.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,12 +33,13 @@ const codeBlock = /^```([^\n]*)\n(.*?)^```$/gms
 const caseBlock = /^```[^\n]* case=.*?^```$/gms
 
 /**
- * Parses all code blocks in a Markdown document.
+ * Parses the code blocks in a Markdown document, except for its TypeScript examples.
  *
  * @throws {Error} if a block has no marks, or an unknown mark
  */
 export function readBlocks(markdown: string): readonly Block[] {
-  return [...markdown.matchAll(codeBlock)].map(([, info = '', text = '']) => parseBlock(info, text))
+  const blocks = [...markdown.matchAll(codeBlock)].filter(([, info]) => info !== 'ts')
+  return blocks.map(([, info = '', text = '']) => parseBlock(info, text))
 }
 
 function parseBlock(info: string, text: string): Block {

@@ -1,4 +1,4 @@
-// Attacks on a node's WebSocket interface (docs/internals/websocket.md). Some flood it with calls to an
+// Attacks on a node's WebSocket interface (docs/reference/http.md). Some flood it with calls to an
 // operation, and the others abuse the framing.
 
 import { encodeFrame, handshake } from '../raw-socket.ts'

@@ -1,4 +1,4 @@
-// Runs one replica for the nemesis, which tests replicas under real faults (docs/internals/nemesis.md). It
+// Runs one replica for the nemesis, which tests replicas under real faults (docs/internals/fault-testing.md). It
 // runs on a cluster node, under the control of its parent process.
 
 import '../../nemesis/clock.ts'

@@ -1,4 +1,4 @@
-// The test suite for implementations of the transport port. docs/internals/transport.md shows how to run it.
+// The test suite for implementations of the transport port. docs/internals/corosync.md shows how to run it.
 
 import type { Transport, TransportEvent } from '../ports/transport.ts'
 import { listAcceptedMistakes } from './transport-arguments.ts'

@@ -1,5 +1,5 @@
 // Behaviour that the `Transport` interface permits, shown on the in-memory network
-// (docs/internals/transport.md, "What is not promised").
+// (docs/internals/corosync.md, "What is not promised").
 //
 // The members `a`, `b` and `c` run on nodes 1, 2 and 3. In the expected events, 'members [1,2]' is a view
 // caused by a membership change, 'ring [1,2]' is a view caused by a new ring, and messages appear as text.

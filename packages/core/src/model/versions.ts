@@ -1,4 +1,4 @@
-// The protocol and machine versions that a group runs (docs/protocol/versions.md).
+// The protocol and machine versions that a group runs (docs/protocol/membership.md).
 //
 // Along with the machine's version, the log records the *names* of its commands, timers, effects and indexes.
 // A build with other names for the same version must have changed the machine without raising the version.

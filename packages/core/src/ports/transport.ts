@@ -1,6 +1,6 @@
 // The transport port: the interface to a totally ordered group multicast. It promises no more than Corosync's
 // process groups (CPG) provide, so an application that relies only on these guarantees works with every
-// implementation (docs/internals/transport.md).
+// implementation (docs/internals/corosync.md).
 //
 // A process joins a group through its node's *daemon*, and receives a stream of messages and *views*, which
 // list the group's members. It *delivers* a message when that message appears in its stream. Messages are

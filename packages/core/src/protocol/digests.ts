@@ -3,7 +3,7 @@
 //
 // After certain entries, every replica therefore multicasts a digest (a hash) of its state. A replica stops
 // if a majority of the voters agrees on a different digest than its own. If there is no majority, nobody can
-// tell which state is right, so the replicas halt (halt.ts). See docs/protocol/invariants.md.
+// tell which state is right, so the replicas halt (halt.ts). See "Digests" in docs/protocol/state.md.
 //
 // There are two *series* of digests, which are compared and retained separately. Every replica takes the
 // *regular* ones, which are far enough apart to reach a replica that lags by minutes. The *frequent* ones come

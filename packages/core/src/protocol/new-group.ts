@@ -6,7 +6,7 @@
 //   (round/retire.ts).
 //
 // Either way, the replica's whole log counts as committed, and the ordinary rounds do the rest. See
-// docs/protocol/recovery.md.
+// docs/protocol/membership.md.
 
 import { failOnProblem, nodeListProblem } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'

@@ -1,4 +1,4 @@
-// This member's part in maintaining the group's two clocks (docs/protocol/time.md).
+// This member's part in maintaining the group's two clocks (docs/protocol/state.md).
 //
 // Cluster time measures durations such as leases, and never runs backward. Each member keeps an estimate of
 // it, which advances with the local monotonic clock, and stamps its proposals with that estimate. So that one

@@ -1,5 +1,5 @@
 // Checks that a fault on one node does not interrupt work on the other nodes. A bystander is a piece of
-// long-running work that is started for this purpose (see docs/internals/nemesis.md).
+// long-running work that is started for this purpose (see docs/internals/fault-testing.md).
 
 import { describeFault, type Fault } from './faults.ts'
 import type { Journal } from './journal.ts'

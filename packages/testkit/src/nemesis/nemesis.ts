@@ -1,5 +1,5 @@
 // The nemesis injects random faults into a real cluster that runs a service on each node. Faults come in
-// episodes: short bursts with quiet periods between them. For the design, see docs/internals/nemesis.md.
+// episodes: short bursts with quiet periods between them. For the design, see docs/internals/fault-testing.md.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'

@@ -1,5 +1,5 @@
 // Drives one nemesis run: it subjects a workload to random faults, lets it recover, and then checks its
-// history to reach a verdict. See docs/internals/nemesis.md for the design.
+// history to reach a verdict. See docs/internals/fault-testing.md for the design.
 
 import { type ClusterOptions, CorosyncCluster } from '../cluster/cluster.ts'
 import type { BystanderCounts } from './bystanders.ts'

@@ -54,7 +54,7 @@ function adviseRestore(group: OtherGroup, nodeid: number): string {
     'That group cannot give up this voter, so it needs a restore. ' +
     `${adviseBackupAndShutdown(group, nodeid)}. ` +
     "Then move the group's data away on all hosts, restore FILE on one of them, and start the group again: " +
-    'see "Restore a backup" in docs/operate/incidents.md'
+    'see "Restore a backup" in docs/operate/backups.md'
   )
 }
 

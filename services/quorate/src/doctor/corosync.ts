@@ -30,7 +30,7 @@ import {
 } from './findings.ts'
 import { failureReason, isRoot, runTool, type ToolOptions, type ToolRun } from './tools.ts'
 
-/** Older versions can lose a node's own messages when the ring changes, which breaks F1 of docs/protocol. */
+/** Older versions can lose a node's own messages when the ring changes, which breaks F1 of docs/internals/corosync.md. */
 export const corosyncVersionMin = '3.1.6'
 
 const seeJournal = 'see "journalctl --unit=corosync"'

@@ -1,5 +1,5 @@
 // The versions of a machine. Each definition refers to its predecessor as `previous`, so a build contains a
-// chain of versions, of which the group runs one at a time (docs/protocol/versions.md).
+// chain of versions, of which the group runs one at a time (docs/protocol/membership.md).
 //
 // Two builds must agree on what a version number means. To catch a definition that was changed without a new
 // version, replicas compare the version's "names": a sorted list of its commands, timers, effects, settings

@@ -1,5 +1,5 @@
 // The replicated state of all effects. An effect is work that happens outside the log, and that one worker
-// performs at a time (docs/protocol/effects.md). It passes through three stages:
+// performs at a time (docs/protocol/state.md). It passes through three stages:
 //
 // 1. Waiting. At the end of each log entry, waiting effects are assigned to workers that have offered to
 //    perform them (`$offer`) and have room.

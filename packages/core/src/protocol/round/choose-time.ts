@@ -4,7 +4,7 @@
 //
 // The best estimates come from members that have kept running since they adopted the latest epoch, because
 // those depend only on monotonic clocks (R11.3). A member that restarted had to derive its estimate from its
-// wall clock, which may be wrong, so a quorum must back it up (R11.8). See docs/protocol/time.md.
+// wall clock, which may be wrong, so a quorum must back it up (R11.8). See docs/protocol/state.md.
 
 import { noBallot, sameBallot } from '../../model/ballot.ts'
 import { roleUnder, type VoterSet } from '../../model/group.ts'

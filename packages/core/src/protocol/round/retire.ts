@@ -1,7 +1,7 @@
 // Takes a replica out of service once it hears that an operator has recovered its group on another node
 // (../new-group.ts). The replica *retires*: it keeps running and keeps its data, because only the operator can
 // know which history the clients rely on, but it never takes part in a round again. See R5.60 in
-// docs/protocol/recovery.md.
+// docs/protocol/membership.md.
 
 import { type GroupId, replaces } from '../../model/group.ts'
 import { reportObstacle } from '../output.ts'

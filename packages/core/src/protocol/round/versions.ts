@@ -4,7 +4,7 @@
 //
 // A machine version also includes its names: those of its commands, timers, effects and indexes. Comparing
 // them catches a build that has gained a command without declaring a new version (R5.42). See
-// docs/protocol/versions.md.
+// docs/protocol/membership.md.
 
 import type { Position } from '../../model/entry.ts'
 import type { Process } from '../../model/identity.ts'

@@ -1,4 +1,4 @@
-// Performs the effects that the group assigns to this process (docs/protocol/effects.md).
+// Performs the effects that the group assigns to this process (docs/protocol/state.md).
 //
 // The worker sends the group an offer, which lists the effects that it has handlers for and also renews its
 // lease (worker-lease.ts). The replicated state then assigns effects to it (machine/effects/effects.ts). For

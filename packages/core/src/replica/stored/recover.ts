@@ -50,7 +50,7 @@ type RecoverableReplica = Pick<Replica, 'status' | 'internals' | 'close'>
  * empty storage, and give them their votes back with `replica.admin.changeVoters`.
  *
  * Nothing checks whether the old group still works, so a mistaken call takes a healthy group out of service.
- * See docs/protocol/recovery.md (R5.57 to R5.61).
+ * See docs/protocol/membership.md (R5.57 to R5.61).
  *
  * @throws {QuorateError} `Rejected` if the storage does not have the group's data, `BadOption` if `voters` is
  * not allowed or a replica is using the storage, or the storage's own error if the write fails

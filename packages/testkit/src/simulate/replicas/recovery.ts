@@ -1,5 +1,5 @@
 // Simulates operators who recover the group from one node's disk, and reset the nodes that it replaces
-// (docs/protocol/recovery.md).
+// (docs/protocol/membership.md).
 //
 // A careful operator does this only when the group cannot continue without help. A hasty operator also does
 // it needlessly: on any node, on both sides of a partition, and with whatever the node's wall clock says.

@@ -4,7 +4,7 @@
 /**
  * The violated rule:
  *
- * - `I1` to `I13`: an invariant of docs/protocol/invariants.md.
+ * - `I1` to `I13`: an invariant of docs/protocol/README.md.
  * - `R2.3`: a healthy voter looks as if its disk had gone back in time.
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.

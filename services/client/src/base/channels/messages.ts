@@ -1,4 +1,4 @@
-// The WebSocket message format, shared by the client and the server (see docs/internals/websocket.md).
+// The WebSocket message format, shared by the client and the server (see docs/reference/http.md).
 //
 // A frame contains one or more messages, each of which consists of a JSON head, a line feed and a body.
 // Keeping the head separate lets a node check a call before it parses the input.

@@ -1,5 +1,5 @@
 // Handles one call on a WebSocket: authenticates it, dispatches it and sends the result (see
-// docs/internals/websocket.md).
+// docs/reference/http.md).
 //
 // A short response goes out as a single message. Long responses and streams are split into parts, which the
 // connection's outbox pulls through `nextPart`, so that one large result cannot hold up the other calls.

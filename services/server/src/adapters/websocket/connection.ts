@@ -1,4 +1,4 @@
-// Manages one client's WebSocket. docs/internals/websocket.md describes the messages.
+// Manages one client's WebSocket. docs/reference/http.md describes the messages.
 //
 // Incoming frames are split into messages, which wait in the inbox. The inbox is processed in the client's
 // turn of the scheduler, and only while the node has room for more calls and the client is reading its
@@ -318,7 +318,7 @@ export class WebSocketConnection implements Holder {
         return
     }
 
-    this.#closeForViolation('This is not a valid message. See docs/internals/websocket.md')
+    this.#closeForViolation('This is not a valid message. See docs/reference/http.md')
   }
 
   #addCall(id: number, message: string, body: string): WebSocketCall {

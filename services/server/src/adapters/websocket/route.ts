@@ -1,4 +1,4 @@
-// `GET /websocket` opens a connection that carries all of a client's calls (docs/internals/websocket.md).
+// `GET /websocket` opens a connection that carries all of a client's calls (docs/reference/http.md).
 //
 // The handshake is an ordinary route, so that the usual HTTP checks and limits apply to it. An `upgrade`
 // listener would bypass them, and would also capture plain requests from clients that merely offer `h2c`, as

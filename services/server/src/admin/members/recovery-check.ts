@@ -131,7 +131,7 @@ function findOwnObjection(
   }
 
   if (status.voters.policy === 'votequorum' && quorate !== true) {
-    return 'Corosync has no quorum here, so the recovered group could not start. First restore that quorum: see docs/operate/two-hosts.md'
+    return 'Corosync has no quorum here, so the recovered group could not start. First restore that quorum: see docs/operate/incidents.md'
   }
   return null
 }

@@ -1,4 +1,4 @@
-// Keeps one set of checkers for each group of a run (docs/protocol/invariants.md).
+// Keeps one set of checkers for each group of a run (docs/protocol/README.md).
 //
 // A run has a single group until an operator recovers it (R5.57). The recovered group branches off the old
 // one: it shares a prefix of the log, but lacks any later entries even if they were committed, and the old
