@@ -1,5 +1,5 @@
-// Messages that Corosync skips when the ring changes. The facts F1 to F10 are defined in docs/internals/corosync.md, and
-// docs/internals/corosync.md lists their evidence.
+// Messages that Corosync skips when the ring changes. The facts F1 to F10 are defined in
+// docs/internals/corosync.md, which also lists their evidence.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, ok } from 'uvu/assert'

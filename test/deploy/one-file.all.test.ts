@@ -1,5 +1,5 @@
-// Runs the command in docs/services/write-a-service.md, which bundles a service with the packages as they would be
-// published. The bundle then runs without access to any node_modules.
+// Runs the command in docs/services/write-a-service.md, which bundles a service with the packages as they
+// would be published. The bundle then runs without access to any node_modules.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

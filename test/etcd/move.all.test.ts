@@ -1,5 +1,5 @@
-// "Move from etcd" in docs/services/etcd.md, step by step: Patroni and Traefik keep running while they move from an
-// etcd to the store, and back. Both use the address of a TCP proxy.
+// "Move from etcd" in docs/services/etcd.md, step by step: Patroni and Traefik keep running while they move
+// from an etcd to the store, and back. Both use the address of a TCP proxy.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

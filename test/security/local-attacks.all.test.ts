@@ -1,4 +1,5 @@
-// Local users attack the Debian package on hosts with systemd. Each test checks a guarantee in docs/operate/security.md.
+// Local users attack the Debian package on hosts with systemd. Each test checks a guarantee in
+// docs/operate/security.md.
 
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -4,8 +4,8 @@
 // change in between. At each new view, every member drops its partial messages, and their senders start over
 // from the first fragment (send-queue.ts).
 //
-// When the ring breaks, however, a member can miss that view (F4 in docs/internals/corosync.md) and complete a message
-// that its sender then repeats. The member recognizes the duplicate by its message number.
+// When the ring breaks, however, a member can miss that view (F4 in docs/internals/corosync.md) and complete
+// a message that its sender then repeats. The member recognizes the duplicate by its message number.
 
 import type { Member } from '@quorate/core'
 import type { Departed } from '@quorate/core/ports'

@@ -2,9 +2,9 @@
 // execution of a command, together with all the processes that it spawns.
 //
 // When given a file of users as its argument, the launcher is the privileged process: it runs as root, and
-// starts commands as those users. Without an argument, it starts them as its own user. docs/operate/security.md explains
-// what it trusts, and why it is written in Perl. The script is a string rather than a .pl file, so that a
-// bundler can include it in an application without a special loader.
+// starts commands as those users. Without an argument, it starts them as its own user.
+// docs/operate/security.md explains what it trusts, and why it is written in Perl. The script is a string
+// rather than a .pl file, so that a bundler can include it in an application without a special loader.
 //
 // Requests arrive on stdin, and responses go to stdout. A message is a list of strings, and both the message
 // and each string are prefixed with a 4-byte length. ID is a number that the service assigns to a run.

@@ -1,6 +1,6 @@
 // Injects a bug into the store, to prove that the nemesis, our fault-injection test, would detect it
-// (docs/internals/fault-testing.md). A `quorate serve` process loads this module before the CLI, and an environment
-// variable selects the bug.
+// (docs/internals/fault-testing.md). A `quorate serve` process loads this module before the CLI, and an
+// environment variable selects the bug.
 
 import { KeyValueStore } from '../src/server/key-value-store.ts'
 import { Watches } from '../src/server/watches.ts'

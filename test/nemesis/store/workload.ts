@@ -1,5 +1,6 @@
 // The workload for the store. Each node runs `quorate serve`. Clients read and write a few keys through
-// etcd's gRPC API, while watchers follow the changes and move between nodes. See docs/internals/fault-testing.md.
+// etcd's gRPC API, while watchers follow the changes and move between nodes. See
+// docs/internals/fault-testing.md.
 
 import { join } from 'node:path'
 import {

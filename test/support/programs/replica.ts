@@ -1,5 +1,5 @@
-// Runs one replica for the nemesis, which tests replicas under real faults (docs/internals/fault-testing.md). It
-// runs on a cluster node, under the control of its parent process.
+// Runs one replica for the nemesis, which tests replicas under real faults (docs/internals/fault-testing.md).
+// It runs on a cluster node, under the control of its parent process.
 
 import '../../nemesis/clock.ts'
 import { cpgTransport } from '@quorate/cpg-transport'

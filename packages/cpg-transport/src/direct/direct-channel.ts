@@ -146,8 +146,8 @@ export class DirectChannel {
 
   /**
    * Repeats our announcement while any member is unconnected, since it may have missed the announcement when
-   * two rings merged (F2 in docs/internals/corosync.md). The interval doubles each time, because that member may also be
-   * behind a firewall or have no direct channel at all.
+   * two rings merged (F2 in docs/internals/corosync.md). The interval doubles each time, because that member
+   * may also be behind a firewall or have no direct channel at all.
    */
   #announceIfDue(): void {
     if (this.#ticksSinceView < this.#nextAnnouncementTick) return

@@ -2,7 +2,8 @@
 // process reads them, turns them into transport events, and passes the process's messages on to the daemon.
 //
 // Quorum reports arrive on a separate connection, so they have their own queue, and can overtake the other
-// notifications or fall behind them. F2 and F10 refer to the facts about Corosync in docs/internals/corosync.md.
+// notifications or fall behind them. F2 and F10 refer to the facts about Corosync in
+// docs/internals/corosync.md.
 
 import type { Member } from '@quorate/core'
 import type { Client, Daemon, Packet } from '@quorate/core/internal/simulation'
