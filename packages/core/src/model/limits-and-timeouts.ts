@@ -85,8 +85,8 @@ export interface ReplicaLimits {
 
   /**
    * A replica with storage writes a new snapshot once its log exceeds both this size and that of the last
-   * snapshot, or a quarter of the latter if the commands are small. A larger value slows down restarts, which
-   * replay the log since that snapshot.
+   * snapshot, or earlier if the log was slow to apply. A larger value slows down restarts, which replay the
+   * log since that snapshot.
    */
   readonly logBytesMax: number
 

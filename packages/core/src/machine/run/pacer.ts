@@ -52,6 +52,9 @@ export class Pacer {
   /** Duration of each command in the last entry, by position. Commands that did not run leave holes. */
   commandsMs: number[] = []
 
+  /** Duration of the last entry, without its pauses. */
+  lastEntryMs = 0
+
   readonly #stopwatchMs: () => number
   #lastLapMs = 0
   #sliceElapsedMs = 0
@@ -99,8 +102,9 @@ export class Pacer {
 
   endEntry(): void {
     this.lap()
+    this.lastEntryMs = this.#entryElapsedMs
 
-    const wasLong = this.#entryElapsedMs >= longEntryMs
+    const wasLong = this.lastEntryMs >= longEntryMs
     this.#entriesSinceLongEntry = wasLong ? 0 : this.#entriesSinceLongEntry + 1
   }
 

@@ -2,32 +2,34 @@
 // be dropped (R9.7). This file decides when a snapshot is due and encodes it. The loop writes it to disk one
 // chunk at a time, while commands continue to be applied.
 //
+// Frequent snapshots waste CPU time and disk writes, whereas rare ones leave a long log for a restart to
+// replay. The log may grow as large as the last snapshot, so that we write about one byte of snapshot for each
+// byte of log. A replay costs time rather than bytes, however, so a log that was slow to apply is cut earlier.
+// For example, a snapshot of 100 MB is followed by 100 MB of log or by four seconds of applying it, whichever
+// comes first. Each replica measures its own time, which is safe because snapshots never affect the state.
+//
 // Normally, the next chunk follows once the previous one is on disk. But each chunk waits behind all pending
 // entries, so under heavy writes the log would outrun the snapshot. The loop therefore also adds chunks between
 // entries, so that the log grows by no more than the size of the snapshot until its last chunk is encoded.
 
 import type { ChunkEncoder } from '../../machine/data/chunk-encoder.ts'
-import type { Index, Position, Unchained } from '../../model/entry.ts'
+import type { Index, Position } from '../../model/entry.ts'
 import type { ReplicaLimits, ReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
 import type { SnapshotChunk, StorageWrite } from '../../ports/storage.ts'
 
-/** The two measures of a part of the log that determine how long it takes to replay. */
+/** The cost of a part of the log, in space and in the time that a restart needs to replay it. */
 export interface LogSize {
   /** Total size of the payloads. */
   readonly bytes: number
 
-  /** Number of commands. An entry without commands, such as a tick, counts as one. */
-  readonly commands: number
+  /** How long this replica took to apply the entries. It is 0 if the clock has no stopwatch. */
+  readonly applyMs: number
 }
 
-export const emptyLogSize: LogSize = { bytes: 0, commands: 0 }
-
-export function measureEntry({ body, payload }: Unchained): LogSize {
-  return { bytes: payload.length, commands: body.type === 'commands' ? body.count : 1 }
-}
+export const emptyLogSize: LogSize = { bytes: 0, applyMs: 0 }
 
 export function addLogSizes(a: LogSize, b: LogSize): LogSize {
-  return { bytes: a.bytes + b.bytes, commands: a.commands + b.commands }
+  return { bytes: a.bytes + b.bytes, applyMs: a.applyMs + b.applyMs }
 }
 
 interface SnapshotInProgress {
@@ -49,27 +51,14 @@ interface EncodedChunk {
   readonly isLast: boolean
 }
 
-/** On a restart, replaying one command takes about as long as restoring this much of a snapshot. */
-const snapshotBytesPerCommand = 2048
-
 /**
- * Returns whether the log is long enough for a new snapshot to be worth its cost.
- *
- * Frequent snapshots waste CPU time and disk writes, whereas rare ones leave a long log for a restart to
- * replay. The log may normally grow as large as the last snapshot, so that we write about one byte of
- * snapshot for each byte of log. But the time for a replay depends more on the number of commands than on
- * their size, so the log is cut earlier once replaying it would take longer than restoring the snapshot. It
- * may always reach a quarter of the snapshot, which bounds the cost of snapshots for tiny commands.
- *
- * For example, a snapshot of 100 MiB is followed by 100 MiB of commands of 10 KiB, by 50 MiB of commands of
- * 1 KiB, or by 25 MiB of commands of up to 512 bytes.
+ * A millisecond of applying entries is worth this much snapshot. Encoding or restoring that takes about a
+ * third of a millisecond, so a replica spends less time on snapshots than on the entries that cause them.
  */
-function hasOutgrown({ bytes, commands }: LogSize, snapshotBytes: number): boolean {
-  if (bytes > snapshotBytes) return true
+const snapshotBytesPerApplyMs = 25_000
 
-  const isSlowToReplay = commands * snapshotBytesPerCommand > snapshotBytes
-  return isSlowToReplay && bytes > snapshotBytes / 4
-}
+/** A replay that is quicker than this is not worth a snapshot, however small the state is. */
+const slowReplayMs = 500
 
 export class Compaction {
   /** Index of the newest snapshot on disk; 0 if there is none. */
@@ -81,6 +70,12 @@ export class Compaction {
   #snapshotBytes: number
   #lastStartMs: number
   #inProgress: SnapshotInProgress | null = null
+
+  /**
+   * A slow log causes no snapshot before this time. After each snapshot, the disk rests for as long as the
+   * snapshot took, because an overloaded host would otherwise write one after the other.
+   */
+  #restUntilMs = Number.NEGATIVE_INFINITY
 
   /**
    * The machine version with which a replay would start: that of the newest snapshot or, failing that, of the
@@ -133,9 +128,13 @@ export class Compaction {
     // After an upgrade, a later build may no longer be able to replay the old version's entries.
     if (machineVersion > this.#baseVersion) return true
 
+    const bytesMax = Math.max(limits.logBytesMax, this.#snapshotBytes)
+    const applyMsMax = Math.max(slowReplayMs, bytesMax / snapshotBytesPerApplyMs)
+
     const isSnapshotOld = nowMs - this.#lastStartMs > timeouts.snapshotMs
-    const isLogLarge = this.logBytes > limits.logBytesMax && hasOutgrown(this.#log, this.#snapshotBytes)
-    return isSnapshotOld || isLogLarge
+    const isLogLarge = this.#log.bytes > bytesMax
+    const isLogSlow = this.#log.applyMs > applyMsMax && nowMs >= this.#restUntilMs
+    return isSnapshotOld || isLogLarge || isLogSlow
   }
 
   start(position: Position, encoder: ChunkEncoder, nowMs: number, machineVersion: number): void {
@@ -164,15 +163,16 @@ export class Compaction {
   }
 
   /** Call this once the last chunk is on disk. */
-  finish(): void {
+  finish(nowMs: number): void {
     const snapshot = this.#inProgress as SnapshotInProgress
     this.#inProgress = null
+    this.#restUntilMs = nowMs + (nowMs - this.#lastStartMs)
 
     this.#baseVersion = snapshot.machineVersion
     this.#snapshotBytes = snapshot.encodedBytes
     this.#log = {
       bytes: this.#log.bytes - snapshot.coveredLog.bytes,
-      commands: this.#log.commands - snapshot.coveredLog.commands,
+      applyMs: this.#log.applyMs - snapshot.coveredLog.applyMs,
     }
   }
 

@@ -37,7 +37,7 @@ import { snapshotFailed } from '../calls/call-errors.ts'
 import { restoreForEngine } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
 import { CommitLatency } from './commit-latency.ts'
-import { Compaction, emptyLogSize, measureEntry } from './compaction.ts'
+import { Compaction, emptyLogSize } from './compaction.ts'
 import { DeadlineTimer } from './deadline-timer.ts'
 import { DigestBudget } from './digest-budget.ts'
 import type { BlockingWork, LoopListener, LoopPorts, StopReason } from './loop-ports.ts'
@@ -451,7 +451,9 @@ export class Loop {
         this.#pacer,
       )
       if (body.type === 'commands') this.appliedCommands += body.count
-      this.compaction?.recordApplied(measureEntry({ body, payload }), this.replicated.versions.machine)
+
+      const size = { bytes: payload.length, applyMs: this.#pacer.lastEntryMs }
+      this.compaction?.recordApplied(size, this.replicated.versions.machine)
 
       if (events.length > 0) this.#listener.emitted(index, events)
       for (const failure of failures) this.#listener.machineFailed(index, failure)
@@ -629,7 +631,7 @@ export class Loop {
       if (!compaction.isNewest(next)) return
 
       if (isLast) {
-        compaction.finish()
+        compaction.finish(this.#ports.clock.monotonicMs())
         this.input({ type: 'compact', at: position })
       } else {
         this.#stopIfUnencodable(() => this.#storeNextChunk(compaction))

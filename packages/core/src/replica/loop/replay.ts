@@ -15,7 +15,7 @@ import { digestFormat, type StoredDigest } from '../../model/storage-record.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { checkProtocolVersion, restoreSnapshot } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
-import { addLogSizes, emptyLogSize, measureEntry } from './compaction.ts'
+import { addLogSizes, emptyLogSize } from './compaction.ts'
 import type { LoadedState, Replayed } from './loop-storage.ts'
 
 /** Published on the diagnostics channel `quorate:replay` once a second while a replay is making progress. */
@@ -76,7 +76,7 @@ export async function replay(
     for (const _step of steps) await pause()
 
     if (contradictsDigest(replicated, record.digest)) changedAt = replicated.index
-    logSize = addLogSizes(logSize, measureEntry({ body, payload }))
+    logSize = addLogSizes(logSize, { bytes: payload.length, applyMs: pacer.lastEntryMs })
 
     if (pacer.isSliceOver) await pause()
   }

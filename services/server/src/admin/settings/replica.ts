@@ -22,7 +22,7 @@ const descriptions = {
     retainedEntriesMax: 'Log entries that are kept in memory for nodes that catch up',
     retainedBytesMax: 'Bytes of the log entries that are kept in memory',
     logBytesMax:
-      'A snapshot is written once the log on disk exceeds this size and the last snapshot, or a quarter of that snapshot if the commands are small',
+      'A snapshot is written once the log on disk exceeds this size and the last snapshot, or earlier if the log was slow to apply',
     openCommandsMax: 'Commands that this node has in flight. Reads have the same limit',
     openBytesMax: 'Bytes of the commands that this node has in flight',
     unreadEventsMax: "Events of the machine that a reader in this node's process may leave unread",
