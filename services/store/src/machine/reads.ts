@@ -129,6 +129,12 @@ export function* scan(
 
 type KeyRow = [key: Key, position: Position]
 
+/** Yields the latest change of each key in a range, including the deleted keys, in ascending order. */
+export function readLatestPositions({ keys, deleted }: StoreState, range: KeyRange): Iterable<KeyRow> {
+  const bounds = toBounds(range)
+  return mergeSorted(keys.range(bounds), deleted.range(bounds), { reverse: false })
+}
+
 function* mergeSorted(
   left: Iterable<KeyRow>,
   right: Iterator<KeyRow, void>,

@@ -4,6 +4,10 @@
 //
 // A watch that has read everything becomes *idle*. It then uses a *wait*, the server's mechanism for waking a
 // call when the rows that it has read change, so changes to other keys cost it nothing.
+//
+// A watch that resumes from an old revision may face a long history of other keys. For each such change that
+// it scans, it also lets a lookahead (lookahead.ts) read one row, and it skips ahead once that search is complete.
+// Catching up therefore takes at most twice as many rows as the cheaper of the two methods.
 
 import type { ServiceNode } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
@@ -19,6 +23,7 @@ import {
   type StoreState,
   toBounds,
 } from '../machine/state.ts'
+import { type HistorySpan, Lookahead } from './lookahead.ts'
 
 /** A put, or a deletion if `value` is `null`. */
 export interface KeyEvent extends Version {
@@ -27,6 +32,7 @@ export interface KeyEvent extends Version {
 }
 
 export interface WatchOptions {
+  /** Sorted ranges that do not overlap. */
   readonly ranges: readonly KeyRange[]
 
   /** First revision to report. It may lie in the future. */
@@ -52,6 +58,9 @@ export type WatchUpdate =
 
 /** Once a batch has scanned this many changes or collected this many bytes, it starts no further revision. */
 const batchLimits = { changes: 2_000, bytes: 64 * 1024 }
+
+/** Rows that a lookahead may read before a long history is scanned. They suffice for a few quiet keys. */
+const lookaheadHeadStart = 100
 
 /** Bytes that each version counts toward `batchLimits`, on top of its key and value. */
 const batchOverheadBytes = 50
@@ -181,6 +190,12 @@ export class Watch {
   /** After a fragment, the first unread change of `#nextRevision`; otherwise `null`. */
   #resumePosition: Position | null = null
 
+  /** `null` unless the watch is skipping changes of other keys. */
+  #lookahead: Lookahead | null = null
+
+  /** Number of rows that the lookahead may read before the next batch. */
+  #lookaheadRows: number
+
   /** The group in which the watch waits while it is idle; otherwise `null`. */
   #idleGroup: IdleGroup | null = null
 
@@ -193,6 +208,9 @@ export class Watch {
     this.#rangesId = JSON.stringify(options.ranges)
     this.#compactedAtStart = watches.state.compacted
     this.#nextRevision = options.from
+
+    const isFarBehind = watches.state.revision - options.from > lookaheadHeadStart
+    this.#lookaheadRows = isFarBehind ? lookaheadHeadStart : 0
   }
 
   /**
@@ -223,8 +241,14 @@ export class Watch {
       return { type: 'compacted', compacted: state.compacted }
     }
 
-    const events = this.#readBatch(new EventBatch(state, this.#options, oldestRevision, bytesMax), state)
-    if (this.#nextRevision > state.revision) {
+    const batch = new EventBatch(state, this.#options, oldestRevision, bytesMax)
+    const events = this.#readBatch(batch, state)
+    const isCaughtUp = this.#nextRevision > state.revision
+
+    this.#lookaheadRows = isCaughtUp ? 0 : batch.skippedChanges
+    if (this.#nextRevision > (this.#lookahead?.lastRevision ?? 0)) this.#lookahead = null
+
+    if (isCaughtUp) {
       this.#idleGroup = this.#watches.joinIdleGroup(this, this.#rangesId, this.#options.ranges)
     } else if (events.length === 0) {
       // There is more to scan, but the caller will not ask again after `null` unless we wake it.
@@ -251,30 +275,43 @@ export class Watch {
 
   /** Fills the batch, and advances the cursor past the events that it returns. */
   #readBatch(batch: EventBatch, state: StoreState): KeyEvent[] {
-    const from = this.#resumePosition ?? positionAt(this.#nextRevision)
+    const spans = this.#findUnreadSpans(state)
     this.#resumePosition = null
     let eventsOfEarlierRevisions = 0
 
-    for (const [position, change] of state.changes.range({ from })) {
-      const revision = revisionAt(position)
-      const startsRevision = revision > this.#nextRevision
-      this.#nextRevision = revision
-      if (startsRevision) {
-        if (batch.isLargeEnough) return batch.events
-        eventsOfEarlierRevisions = batch.events.length
-      }
+    for (const span of spans) {
+      for (const [position, change] of state.changes.range(span)) {
+        const revision = revisionAt(position)
+        const startsRevision = revision > this.#nextRevision
+        this.#nextRevision = revision
+        if (startsRevision) {
+          if (batch.isLargeEnough) return batch.events
+          eventsOfEarlierRevisions = batch.events.length
+        }
 
-      const outcome = batch.add(change, position, revision)
-      if (outcome === 'no-room') {
-        // Leave the whole revision to the next batch if possible, and split it only as a last resort.
-        if (eventsOfEarlierRevisions > 0) return batch.events.slice(0, eventsOfEarlierRevisions)
-        this.#resumePosition = position
-        return batch.events
+        const outcome = batch.add(change, position, revision)
+        if (outcome === 'no-room') {
+          // Leave the whole revision to the next batch if possible, and split it only as a last resort.
+          if (eventsOfEarlierRevisions > 0) return batch.events.slice(0, eventsOfEarlierRevisions)
+          this.#resumePosition = position
+          return batch.events
+        }
       }
     }
 
     this.#nextRevision = Math.max(this.#nextRevision, state.revision + 1)
     return batch.events
+  }
+
+  /** Advances the lookahead, and returns the parts of the history that the watch still has to scan. */
+  #findUnreadSpans(state: StoreState): Iterable<HistorySpan> {
+    const from = this.#resumePosition ?? positionAt(this.#nextRevision)
+
+    if (this.#lookaheadRows > 0) {
+      this.#lookahead ??= new Lookahead(this.#options.ranges, state.revision)
+      this.#lookahead.advance(state, from, this.#lookaheadRows)
+    }
+    return this.#lookahead?.listSpans(from) ?? [{ from }]
   }
 
   #stopIdling(): void {
@@ -308,6 +345,10 @@ class EventBatch {
 
   get isLargeEnough(): boolean {
     return this.#scannedChanges >= batchLimits.changes || this.#batchBytes >= batchLimits.bytes
+  }
+
+  get skippedChanges(): number {
+    return this.#scannedChanges - this.events.length
   }
 
   /** Adds the event for a change, if the watch wants it. There is always room for the first event. */
