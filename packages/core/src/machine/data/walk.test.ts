@@ -1,7 +1,9 @@
 import { runInNewContext } from 'node:vm'
+import { current, isDraft } from 'immer'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
+import { createImmer } from '../run/drafts.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax } from './format.ts'
@@ -101,6 +103,63 @@ test("a value that cannot be encoded is rejected with the encoder's message", ()
   for (const [value, message] of [...refused, [nested(depthMax + 1), /nested deeper/] as const]) {
     throws(() => walk(value), message)
   }
+})
+
+const immer = createImmer({ autoFreeze: true })
+
+/** Returns how many drafts immer has created within a root draft. */
+const countDrafts = (draft: object): number =>
+  Reflect.get(draft, Symbol.for('immer-state')).scope_.drafts_.length
+
+/** Reads or changes some of the objects in a draft, at any depth. */
+function disturb(value: unknown): void {
+  if (!isDraft(value) || value instanceof Set) return
+
+  for (const child of listChildren(value as object)) {
+    if (choose(2) === 0) disturb(child)
+  }
+  if (choose(3) > 0) return
+
+  const added = randomValue(choose, 1)
+  if (Array.isArray(value)) value.unshift(added)
+  else if (value instanceof Map) value.set('added', added)
+  else Object.assign(value as object, { added })
+}
+
+test('a draft has the same copy, hash and size as its contents, whether it was changed or not', () => {
+  for (let sample = 0; sample < 1000; sample++) {
+    const draft = immer.createDraft({ value: walk(randomValue(choose, 3)).copy })
+    disturb(draft)
+
+    const fromDraft = walk(draft)
+
+    const expected = walk(current(draft))
+    equal([fromDraft.hash, fromDraft.bytes], [expected.hash, expected.bytes])
+    equal(encode(fromDraft.copy), encode(expected.copy))
+  }
+})
+
+test('copying a list from a draft creates no drafts of its records, even if the list was changed', () => {
+  const createRecord = (id: number) => ({ id, tags: ['a'] })
+  const draft = immer.createDraft({ list: Array.from({ length: 100 }, (_, id) => createRecord(id)) })
+
+  walk(draft.list)
+  draft.list.push(createRecord(100))
+  const { copy } = walk({ list: draft.list })
+
+  equal(copy, { list: Array.from({ length: 101 }, (_, id) => createRecord(id)) })
+  is(countDrafts(draft), 2)
+})
+
+test('a finished draft, and an object that only inherits from a draft, cannot be copied', () => {
+  const draft = immer.createDraft({ map: new Map([[1, 2]]), list: [1] })
+  const { map, list } = draft
+  throws(() => walk(Object.create(draft)))
+
+  immer.finishDraft(draft)
+
+  throws(() => walk(map))
+  throws(() => walk(list))
 })
 
 test.run()

@@ -8,6 +8,7 @@ import { freeze } from 'immer'
 import { mix } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
 import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
+import { peekDraft } from '../run/drafts.ts'
 import { setProperty } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax, tag } from './format.ts'
@@ -75,7 +76,7 @@ export class Walk {
 
   #visitValue(value: unknown, depth: number): unknown {
     if (typeof value === 'string') return this.#visitString(value)
-    if (typeof value === 'object' && value !== null) return this.#visitObject(value, depth + 1)
+    if (typeof value === 'object' && value !== null) return this.#visitObject(peekDraft(value), depth + 1)
 
     if (typeof value === 'number') this.#hashNumber(value)
     else if (value === null) this.#hashWord(tag.null)

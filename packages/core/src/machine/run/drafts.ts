@@ -10,9 +10,18 @@ import { enableMapSet, Immer } from 'immer'
 
 type Method = (...args: never[]) => unknown
 
-/** The part of immer's internal record of a draft that identifies the `Immer` that created it. */
+/** The parts of immer's internal record of a draft that this file uses. */
 interface DraftRecord {
+  /** Identifies the `Immer` that created the draft. */
   readonly scope_: { readonly immer_: object }
+
+  readonly draft_: object
+  readonly base_: object
+  readonly copy_: object | null
+  readonly modified_: boolean
+
+  /** True for a Map or Set whose draft was finished. Other finished drafts throw on every access. */
+  readonly revoked_?: boolean
 }
 
 /** The property under which a draft's constructor stores the `DraftRecord`, before it does anything else. */
@@ -38,6 +47,18 @@ const setOperations = [
 /** Returns an `Immer` whose Map and Set drafts either behave like the real thing or throw. */
 export function createImmer(options: { autoFreeze: boolean }): Immer {
   return Object.assign(new Immer(options), { [quorateBrand]: true })
+}
+
+/**
+ * Returns the object that holds the current contents of a draft, or `value` itself if it is not an open
+ * draft. Reading that object is much faster, because a draft creates another one for each child that is read.
+ * The result may contain further drafts, and must not be changed.
+ */
+export function peekDraft(value: object): object {
+  const record = (value as { readonly [draftRecordKey]?: DraftRecord })[draftRecordKey]
+  if (record?.draft_ !== value || record.revoked_) return value
+
+  return record.modified_ ? (record.copy_ as object) : record.base_
 }
 
 /** Patches the class of `sampleDraft`, so that each of our drafts gets safe methods and contains `poison`. */
