@@ -238,6 +238,17 @@ const versionChangeCases: Case[] = [
     expectedError: "May reject with 'taken'",
   },
   {
+    name: 'an input is not a schema',
+    code: `defineMachine({ name: 'a', version: 1, initial, inputs: { a: z.string(), b: 5 }, reducers: { a() {}, b() {} } })`,
+    expectedError: "Type 'number' is not assignable to type 'number & Schema'",
+  },
+  {
+    name: "an input's schema is a type parameter",
+    code: `const create = <S extends z.ZodType>(a: S) =>
+      defineMachine({ name: 'a', version: 1, initial, inputs: { a }, reducers: { a: (_state, input) => input } })`,
+    expectedError: null,
+  },
+  {
     name: 'a reducer is inherited, and its input has another type',
     code: 'defineMachine({ ...next, version: 2, inputs: { create: z.number(), take: z.string() } })',
     expectedError: 'is not assignable',

@@ -386,7 +386,7 @@ export interface MachineDefinition<
    * }
    * ```
    */
-  readonly inputs?: Inputs & { readonly [Name in keyof Inputs]: Schema }
+  readonly inputs?: Inputs & InvalidInputs<Inputs>
 
   /** One function for each command: `replica.submit.add(5)` runs `add`. */
   readonly reducers: All & {
@@ -441,6 +441,14 @@ export interface MachineDefinition<
 
   /** Omitted limits have their defaults (see `defaultMachineLimits`). */
   readonly limits?: Partial<MachineLimits>
+}
+
+/**
+ * Demands a schema for each input that is not one. It leaves out the valid inputs, because intersecting them
+ * with `Schema` makes the compiler instantiate every method of every schema again.
+ */
+type InvalidInputs<Inputs> = {
+  readonly [Name in keyof Inputs as Inputs[Name] extends Schema ? never : Name]: Schema
 }
 
 /** The state that the machine's hooks receive. `NoInfer` keeps a hook from influencing the inferred types. */
