@@ -2,7 +2,7 @@
 // replicated state. A reducer must not read settings from anywhere else, because only the state is the same
 // on every replica.
 
-import { defineMachine } from '@quorate/core'
+import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'
 import { z } from 'zod'
 
@@ -12,17 +12,19 @@ const machine = defineMachine({
   name: 'tickets',
   version: 1,
   settings,
-  initial: () => ({ sold: [] as string[] }),
+  // The buyer of each ticket, by its number.
+  initial: () => ({ sold: new Table<string>() }),
   rejections: ['sold-out'],
   inputs: { buy: z.string().min(1).max(100) },
   reducers: {
     /** Returns the number of the ticket, counting from 1. */
     buy(state, buyer: string, ctx) {
       const { ticketsMax } = state.settings
-      if (state.sold.length >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
+      if (state.sold.size >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
 
-      state.sold.push(buyer)
-      return state.sold.length
+      const ticket = state.sold.size + 1
+      state.sold.set(`${ticket}`, buyer)
+      return ticket
     },
   },
 })

@@ -157,7 +157,7 @@ export class ApplicationState {
         context.beginCall(index, 'onMembership')
         this.#callMachine(context, () => onMembership(draft, change, context))
         context.endCall()
-        this.#commitDraft(draft)
+        this.#commitDraft(draft, context)
       } catch (thrown) {
         const error = rethrowUnlessDeterministic(thrown)
         undo()
@@ -263,7 +263,7 @@ export class ApplicationState {
       } while (index < end && canServeAnotherCommand(draft))
 
       haveAllReturned = true
-      this.#commitDraft(draft)
+      this.#commitDraft(draft, batch.context)
     } catch (thrown) {
       const error = rethrowUnlessDeterministic(thrown)
       undo()
@@ -376,13 +376,15 @@ export class ApplicationState {
   }
 
   /** Finishes a draft, validates the result and makes it the current state. */
-  #commitDraft(draft: object): void {
+  #commitDraft(draft: object, context: EntryContext): void {
     checkDraft(draft)
     const state: object = immer.finishDraft(draft)
 
     this.#tables.checkLocations(state, this.#state)
-    checkState(state, this.#state, this.functions.hasParts)
+    const largeCollections = checkState(state, this.#state, this.functions.hasParts)
     this.#state = state
+
+    for (const collection of largeCollections) context.largeCollections.push(collection)
   }
 
   /** Adds the indexes that `initial` defines, so that migrated and restored states have the same ones. */

@@ -6,7 +6,8 @@
 // example, it does not replace a draft that a reducer has put into a frozen object.
 //
 // Since the walk visits every new object, it also adopts objects from other realms (see ../../realms.ts) and
-// protects dates and byte arrays from writes (../determinism/mutable-values.ts).
+// protects dates and byte arrays from writes (../determinism/mutable-values.ts). It also notices large
+// collections that have changed, which deserve a warning.
 
 import { QuorateError } from '../../errors.ts'
 import { adopt, localPrototype } from '../../realms.ts'
@@ -19,6 +20,26 @@ import { Table } from '../tables/table.ts'
 const sparseArrayMessage =
   'it is an array with holes or named properties. Remove items with splice, or replace them by null'
 
+/** A changed Map, Set, array or plain object with so many entries that copying it slows down its command. */
+export interface LargeCollection {
+  /** Its location, such as `state.users[0].orders`. */
+  readonly path: string
+
+  /** The location of the state's field that contains it, such as `state.users`. */
+  readonly field: string
+
+  /** The number of its entries. */
+  readonly size: number
+}
+
+/** Changing a collection of this size takes several times as long as changing a table. */
+const smallCollectionSizeMax = 1000
+
+const noLargeCollections: readonly LargeCollection[] = []
+
+/** The large collections that the current check has found. */
+let largeCollections = noLargeCollections
+
 /** The keys that lead to the value being checked. Checks are synchronous, so they can all share one array. */
 const path: unknown[] = []
 
@@ -26,16 +47,24 @@ const path: unknown[] = []
 let tableDepth = 1
 
 /**
- * Checks that a snapshot can restore `state` exactly.
+ * Checks that a snapshot can restore `state` exactly. Returns the large collections that have changed, at
+ * most one for each field of the state.
  *
  * @param before an earlier state that passed the check. Values that have not changed since are skipped
  * @param hasParts whether the state belongs to a combined machine, whose tables are one level deeper
  * @throws {QuorateError} `Unserializable`, with the path of the offending value
  */
-export function checkState(state: unknown, before: object, hasParts: boolean = false): void {
+export function checkState(
+  state: unknown,
+  before: object,
+  hasParts: boolean = false,
+): readonly LargeCollection[] {
   path.length = 0
   tableDepth = hasParts ? 2 : 1
+  largeCollections = noLargeCollections
+
   checkValue(state, before)
+  return largeCollections
 }
 
 function checkValue(value: unknown, before: unknown): void {
@@ -63,7 +92,7 @@ function checkObject(value: object, before: unknown): void {
       checkMap(value as Map<unknown, unknown>, before)
       break
     case Set.prototype:
-      checkSet(value as Set<unknown>)
+      checkSet(value as Set<unknown>, before)
       break
     case Date.prototype:
       checkNoProperties(value)
@@ -89,6 +118,7 @@ function checkArray(array: readonly unknown[], before: unknown): void {
   // We cannot rely on immer to reject named properties. It misses `-1` in development, and it does not check
   // for them at all in production.
   if (Object.keys(array).length !== array.length) fail(sparseArrayMessage)
+  recordIfLarge(array.length, before)
 
   const oldArray = Array.isArray(before) ? before : []
   for (let index = 0; index < array.length; index++) {
@@ -102,6 +132,7 @@ function checkArray(array: readonly unknown[], before: unknown): void {
 
 function checkMap(map: ReadonlyMap<unknown, unknown>, before: unknown): void {
   checkNoProperties(map)
+  recordIfLarge(map.size, before)
 
   const oldMap = before instanceof Map ? before : null
   for (const [key, value] of map) {
@@ -110,18 +141,34 @@ function checkMap(map: ReadonlyMap<unknown, unknown>, before: unknown): void {
   }
 }
 
-function checkSet(set: ReadonlySet<unknown>): void {
+function checkSet(set: ReadonlySet<unknown>, before: unknown): void {
   checkNoProperties(set)
+  recordIfLarge(set.size, before)
+
   for (const item of set) checkKey(item, 'a Set with an object')
 }
 
 function checkPlainObject(object: object, before: unknown): void {
   if (Object.getOwnPropertySymbols(object).length > 0) fail('it has symbols as keys')
 
+  const keys = Object.keys(object)
+  recordIfLarge(keys.length, before)
+
   const oldObject = typeof before === 'object' && before !== null ? before : {}
-  for (const key of Object.keys(object)) {
+  for (const key of keys) {
     checkChild(key, getOwnProperty(object, key), getOwnProperty(oldObject, key))
   }
+}
+
+/** A collection that is new at its path does not count, because its command had to build it anyway. */
+function recordIfLarge(size: number, before: unknown): void {
+  if (size <= smallCollectionSizeMax || typeof before !== 'object' || before === null) return
+
+  // The check finishes one field before it starts the next.
+  const field = `state${describePath(path.slice(0, tableDepth))}`
+  if (largeCollections.at(-1)?.field === field) return
+
+  largeCollections = [...largeCollections, { path: `state${describePath(path)}`, field, size }]
 }
 
 function checkChild(key: unknown, value: unknown, before: unknown): void {

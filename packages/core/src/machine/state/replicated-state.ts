@@ -35,6 +35,7 @@ import { findEntryRules } from '../run/entry-rules.ts'
 import { explain, type MachineFailure } from '../run/machine-failure.ts'
 import { Pacer, runSteps, type Steps } from '../run/pacer.ts'
 import { type CommandOutcome, listOutcomes } from '../run/responses.ts'
+import type { LargeCollection } from '../run/state-check.ts'
 import { EntryRunner } from './entry-runner.ts'
 import {
   checkpointGroupState,
@@ -62,6 +63,9 @@ export interface Applied {
 
   /** Errors that functions of the machine threw. Their changes were undone. */
   readonly failures: readonly MachineFailure[]
+
+  /** Large collections outside of tables that the entry changed, for a warning. */
+  readonly largeCollections: readonly LargeCollection[]
 
   /** The name of each effect that ended as `failed`, `timed-out` or `lost`. */
   readonly failedEffects: readonly string[]
@@ -419,8 +423,8 @@ export class ReplicatedState<State = unknown> {
     this.#history?.recordEntry(this, context.events)
 
     pacer.endEntry()
-    const { events, failures } = context
-    return { outcomes, events, failures, failedEffects: runner.failedEffects }
+    const { events, failures, largeCollections } = context
+    return { outcomes, events, failures, largeCollections, failedEffects: runner.failedEffects }
   }
 
   /** Computes the time, seed and revisions with which an entry runs. */

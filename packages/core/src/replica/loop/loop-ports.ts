@@ -6,6 +6,7 @@ import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import type { MachineFailure } from '../../machine/run/machine-failure.ts'
 import type { SlowCall } from '../../machine/run/pacer.ts'
 import type { CommandOutcome } from '../../machine/run/responses.ts'
+import type { LargeCollection } from '../../machine/run/state-check.ts'
 import type { Index } from '../../model/entry.ts'
 import type { Member } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -93,6 +94,9 @@ export interface LoopListener {
 
   /** One of the machine's functions blocked the event loop for too long. */
   slow?(index: Index, call: SlowCall): void
+
+  /** The entry that was just applied has changed a large collection outside of a table. */
+  largeCollection?(collection: LargeCollection): void
 
   /** The state has advanced to `index`, either by applying entries or by restoring a snapshot. */
   applied(index: Index): void

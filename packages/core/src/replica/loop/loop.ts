@@ -445,7 +445,7 @@ export class Loop {
       if (this.#pacer.isSliceOver) yield
       if (this.replicated.isMigratedBy(body)) this.#prepareToBlock('migration')
 
-      const { events, failures, failedEffects, resetSettings } = yield* applier.apply(
+      const { events, failures, failedEffects, resetSettings, largeCollections } = yield* applier.apply(
         index,
         body,
         this.#pacer,
@@ -459,6 +459,7 @@ export class Loop {
       for (const failure of failures) this.#listener.machineFailed(index, failure)
       for (const name of failedEffects) this.#listener.effectFailed?.(name)
       if (resetSettings !== undefined) this.#listener.settingsReset?.(resetSettings)
+      for (const collection of largeCollections) this.#listener.largeCollection?.(collection)
       this.#reportSlowCall(index)
 
       if (this.compaction?.isSnapshotBehind) yield* this.#catchUpSnapshot(this.compaction)

@@ -24,6 +24,7 @@ export type Warning =
   | VoteHeld
   | SlowConsumer
   | SlowFunction
+  | SlowCollection
   | SilentDisk
   | MachineFailed
   | LeadingFailed
@@ -120,6 +121,23 @@ export interface SlowFunction extends SlowCall {
 
   /** The entry at which the function ran. */
   readonly index: Index
+
+  /** Explains what happened and what to do. */
+  readonly text: string
+}
+
+/**
+ * A Map, Set, array or plain object with more than 1,000 entries has changed. Each change copies all of them,
+ * which a `Table` avoids. A replica reports each field of the state only once.
+ */
+export interface SlowCollection {
+  readonly notice: 'slow-collection'
+
+  /** The collection's location, such as `state.orders`. */
+  readonly path: string
+
+  /** The number of its entries. */
+  readonly size: number
 
   /** Explains what happened and what to do. */
   readonly text: string

@@ -71,6 +71,7 @@ const rules: { readonly [Kind in Notice]: Rule<WarningFor<Kind>> } = {
   recovered: 'transient',
   'setting-reset': 'transient',
   'signal-ignored': 'transient',
+  'slow-collection': 'transient',
   'slow-function': 'transient',
 
   // These only occur before a node starts serving clients or after it stops, when the other nodes report it
