@@ -12,9 +12,6 @@ import { formatCount } from '../text.ts'
 import { Hook } from './hook.ts'
 import { Mirror } from './mirror.ts'
 
-/** Values by the path of their file, which is the key without the prefix. */
-type Values = ReadonlyMap<string, string | Uint8Array>
-
 interface FollowOptions {
   readonly prefix: string
   readonly folder: string
@@ -58,11 +55,17 @@ async function mirrorKeys(
   const mirror = new Mirror(folder, prefix)
   const tracker = await ValueTracker.start(client, prefix, io)
   let reportedRejections = new Map<string, string>()
+  let nextRepairMs = 0
 
   for (;;) {
     // Even if no key changes, wake up to retry a failed hook or to repair the files.
-    const values = await tracker.waitForChange(hook?.retryDelayMs ?? repairIntervalMs)
-    const { changed, rejections } = mirror.update(values)
+    const repairDelayMs = Math.max(0, nextRepairMs - performance.now())
+    await tracker.waitForChange(hook?.retryDelayMs ?? repairDelayMs)
+
+    const changedPaths = tracker.takeChangedPaths()
+    const isRepairDue = changedPaths.size === 0 || performance.now() >= nextRepairMs
+    const { changed, rejections } = mirror.update(tracker.values, isRepairDue ? undefined : changedPaths)
+    if (isRepairDue) nextRepairMs = performance.now() + repairIntervalMs
 
     for (const [path, reason] of rejections) {
       const isNew = reportedRejections.get(path) !== reason
@@ -84,11 +87,13 @@ async function mirrorKeys(
  * so that a slow caller never builds up a backlog.
  */
 class ValueTracker {
+  /** Values by the path of their file, which is the key without the prefix. */
+  readonly values = new Map<string, string | Uint8Array>()
+
   readonly #prefix: string
   readonly #signal: AbortSignal
-  readonly #values = new Map<string, string | Uint8Array>()
   readonly #events = new EventEmitter()
-  #hasUnseenChanges = false
+  #changedPaths = new Set<string>()
   #failure: Error | null = null
 
   private constructor(prefix: string, signal: AbortSignal) {
@@ -107,32 +112,34 @@ class ValueTracker {
     return tracker
   }
 
-  /**
-   * Returns the values once they have changed since the previous call, or after `timeoutMs` at the latest.
-   * The map is updated in place, so the caller must read it immediately.
-   */
-  async waitForChange(timeoutMs: number): Promise<Values> {
-    if (!this.#hasUnseenChanges && this.#failure === null) {
+  /** Resolves once there are changed paths, or after `timeoutMs` at the latest. */
+  async waitForChange(timeoutMs: number): Promise<void> {
+    if (this.#changedPaths.size === 0 && this.#failure === null) {
       const timer = setTimeout(() => this.#events.emit('wake'), timeoutMs)
       await once(this.#events, 'wake', { signal: this.#signal }).finally(() => clearTimeout(timer))
     }
     if (this.#failure !== null) throw this.#failure
+  }
 
-    this.#hasUnseenChanges = false
-    return this.#values
+  /** Returns the paths that were set or deleted since the previous call. */
+  takeChangedPaths(): ReadonlySet<string> {
+    const paths = this.#changedPaths
+    this.#changedPaths = new Set()
+    return paths
   }
 
   #apply(differences: TrackedChanges['differences']): void {
     for (const { key, value: entry } of differences) {
       const path = key.slice(this.#prefix.length)
+      this.#changedPaths.add(path)
+
       if (entry === undefined) {
-        this.#values.delete(path)
+        this.values.delete(path)
       } else {
-        this.#values.set(path, entry.value)
+        this.values.set(path, entry.value)
       }
     }
 
-    this.#hasUnseenChanges = true
     this.#events.emit('wake')
   }
 

@@ -112,6 +112,48 @@ test('after a restart, the mirror deletes the files of deleted keys, and no othe
   throws(() => new Mirror(root, 'other/'), /follows the prefix 'app\/'/)
 })
 
+test('an update with changed paths looks at no other key or file', () => {
+  const { root } = openMirror()
+  const mirror = new Mirror(root, 'app/')
+  const values = new Map(Array.from({ length: 50 }, (_, index) => [`a/${index}`, 'x']))
+  mirror.update(values)
+  rmSync(join(root, 'a/0'))
+
+  const askedPaths = new Set<string>()
+  const has = (path: string) => askedPaths.add(path) && values.has(path)
+  const get = (path: string) => askedPaths.add(path) && values.get(path)
+  values.set('a/1', 'y').set('b', 'y').delete('a/2')
+  const { changed } = mirror.update({ has, get } as typeof values, ['a/1', 'a/2', 'b'])
+
+  equal([changed, [...askedPaths].sort()], [3, ['a', 'a/1', 'a/2', 'b']])
+  is(mirror.update(values).changed, 1, 'only a full update repairs a/0')
+})
+
+test('updates with changed paths give the same files, rejections and manifest as full updates', () => {
+  const paths = ['a', 'a/b', 'a/b/c', 'a/d', 'e', 'a/../f']
+  const values = new Map<string, string>()
+  const [partial, full] = [openMirror(), openMirror()].map(({ root, list }) => {
+    const mirror = new Mirror(root, 'app/')
+    return (changedPaths?: readonly string[]) => {
+      const { changed, rejections } = mirror.update(values, changedPaths)
+      const { files } = JSON.parse(readFileSync(join(root, '.quorate/files.json'), 'utf8'))
+      return { changed, rejections: [...rejections].sort(), manifest: files.sort(), files: list() }
+    }
+  })
+
+  // Each bit of a number says whether a path has a key. The odd factor visits all 64 sets in a mixed order.
+  for (let step = 0; step < 2 ** paths.length; step++) {
+    const bits = step * 37
+    const changedPaths = paths.filter((path, bit) => values.has(path) !== Boolean(bits & (1 << bit)))
+    for (const path of changedPaths) {
+      if (values.has(path)) values.delete(path)
+      else values.set(path, `${step}`)
+    }
+
+    equal(partial?.(changedPaths), full?.())
+  }
+})
+
 const isRoot = process.getuid?.() === 0
 if (!isRoot) console.log("The test with other users' files is skipped. It needs root.")
 const rootTest = isRoot ? test : test.skip

@@ -28,9 +28,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import { CliError } from '@quorate/server/internal/command-line'
 import { exitCodes } from '../errors.ts'
+import { listAncestors, PathSet } from './path-set.ts'
 
 type Value = string | Uint8Array
 
@@ -63,7 +63,16 @@ export class Mirror {
   readonly #stateFolder: string
   readonly #stagingFolder: string
   readonly #manifestPath: string
-  #manifest: Manifest
+  readonly #prefix: string
+
+  // The contents of the manifest.
+  readonly #files: PathSet
+  #isUnsettled: boolean
+
+  /** The valid paths that have a key. */
+  readonly #keyPaths = new PathSet()
+
+  readonly #rejections = new Map<string, string>()
 
   /** Files that are known to match their value, and need not be read again until either changes. */
   readonly #verified = new Map<string, { readonly value: Value; readonly fingerprint: string }>()
@@ -71,41 +80,52 @@ export class Mirror {
   /** @throws {CliError} if the folder already mirrors another prefix */
   constructor(root: string, prefix: string) {
     this.#root = root
+    this.#prefix = prefix
     this.#stateFolder = join(root, stateFolderName)
     this.#stagingFolder = join(this.#stateFolder, 'new')
     this.#manifestPath = join(this.#stateFolder, 'files.json')
 
     this.#ensureFolders()
-    this.#manifest = existsSync(this.#manifestPath)
+    const manifest: Manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
       : { prefix, files: [], isUnsettled: false }
 
-    if (this.#manifest.prefix !== prefix) {
+    if (manifest.prefix !== prefix) {
       throw new CliError(
         exitCodes.failure,
-        `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${this.#stateFolder}`,
+        `${root} follows the prefix '${manifest.prefix}'. Use another folder, or delete ${this.#stateFolder}`,
       )
     }
+
+    this.#files = new PathSet(manifest.files)
+    this.#isUnsettled = manifest.isUnsettled
   }
 
   /** True if files have changed since the last `settle`, perhaps in an earlier process. */
   get isUnsettled(): boolean {
-    return this.#manifest.isUnsettled
+    return this.#isUnsettled
   }
 
   settle(): void {
-    this.#saveManifest({ isUnsettled: false })
+    this.#isUnsettled = false
+    this.#saveManifest()
   }
 
   /**
    * Makes the files match `values`, even if somebody has edited or deleted them.
    *
    * @param values the content of each file, by its path within the folder
+   * @param changedPaths the paths whose value was set or deleted since the last call. If they are given, no
+   * unrelated file is checked
    */
-  update(values: ReadonlyMap<string, Value>): UpdateResult {
-    const rejections = findInvalidPaths([...values.keys()])
-    const validValues = new Map([...values].filter(([path]) => !rejections.has(path)))
-    const obsolete = new Set(this.#manifest.files.filter((path) => !validValues.has(path)))
+  update(values: ReadonlyMap<string, Value>, changedPaths?: Iterable<string>): UpdateResult {
+    const paths = new Set(
+      changedPaths === undefined
+        ? [...values.keys(), ...this.#rejections.keys(), ...this.#files]
+        : [...changedPaths].flatMap(listAffectedPaths),
+    )
+    const validValues = this.#selectValid(paths, values)
+    const obsolete = new Set([...paths].filter((path) => this.#files.has(path) && !validValues.has(path)))
 
     // Stage all new contents before touching any file, so that a full disk leaves the mirror as it was.
     this.#resetStagingFolder()
@@ -113,26 +133,53 @@ export class Mirror {
     for (const [path, value] of validValues) {
       let rejection = this.#findObstacle(path, obsolete)
       if (rejection === null) rejection = this.#stageIfChanged(path, value, staged)
-      if (rejection !== null) rejections.set(path, rejection)
+      if (rejection !== null) this.#rejections.set(path, rejection)
     }
 
     // A file that could not be replaced stays in the manifest, so that it is still deleted with its key.
-    const accepted = [...validValues.keys()].filter((path) => !rejections.has(path))
-    const stale = this.#manifest.files.filter((path) => rejections.has(path) && !obsolete.has(path))
-    this.#commit([...accepted, ...stale], obsolete, staged)
+    const added = [...validValues.keys()].filter(
+      (path) => !this.#rejections.has(path) && !this.#files.has(path),
+    )
+    this.#commit(added, obsolete, staged)
 
-    return { changed: obsolete.size + staged.size, rejections }
+    return { changed: obsolete.size + staged.size, rejections: new Map(this.#rejections) }
   }
 
-  /** Deletes the obsolete files, moves the staged ones into place, and records `files` in the manifest. */
-  #commit(files: readonly string[], obsolete: ReadonlySet<string>, staged: StagedFiles): void {
-    // List both the old and the new files first, so that a crash halfway through cannot orphan any of them.
-    if (obsolete.size > 0 || staged.size > 0) {
-      this.#saveManifest({ files: [...obsolete, ...files], isUnsettled: true })
+  /** Returns the values of `paths` that can be files, as far as the keys tell, and rejects the other ones. */
+  #selectValid(paths: ReadonlySet<string>, values: ReadonlyMap<string, Value>): Map<string, Value> {
+    for (const path of paths) {
+      this.#rejections.delete(path)
+      if (values.has(path) && isValidPath(path)) this.#keyPaths.add(path)
+      else this.#keyPaths.delete(path)
     }
 
-    const neededFolders = new Set(files.flatMap(listAncestors))
-    for (const path of obsolete) this.#remove(path, neededFolders)
+    const validValues = new Map<string, Value>()
+    for (const path of paths) {
+      const value = values.get(path)
+      if (value === undefined) continue
+
+      if (!this.#keyPaths.has(path)) {
+        this.#rejections.set(path, 'it is not a valid file path')
+      } else if (this.#keyPaths.hasFolder(path)) {
+        this.#rejections.set(path, 'it is also the folder of other keys')
+      } else {
+        validValues.set(path, value)
+      }
+    }
+    return validValues
+  }
+
+  /** Deletes the obsolete files, moves the staged ones into place, and updates the manifest. */
+  #commit(added: readonly string[], obsolete: ReadonlySet<string>, staged: StagedFiles): void {
+    const changesFiles = obsolete.size > 0 || staged.size > 0
+    if (changesFiles) this.#isUnsettled = true
+
+    // List both the old and the new files first, so that a crash halfway through cannot orphan any of them.
+    for (const path of added) this.#files.add(path)
+    if (changesFiles || added.length > 0 || !existsSync(this.#manifestPath)) this.#saveManifest()
+
+    for (const path of obsolete) this.#files.delete(path)
+    for (const path of obsolete) this.#remove(path)
 
     for (const [path, stagedPath] of staged) {
       const target = this.#resolve(path)
@@ -142,9 +189,7 @@ export class Mirror {
       renameSync(stagedPath, target)
     }
 
-    if (!isDeepStrictEqual(files, this.#manifest.files) || !existsSync(this.#manifestPath)) {
-      this.#saveManifest({ files })
-    }
+    if (obsolete.size > 0) this.#saveManifest()
     for (const path of obsolete) this.#verified.delete(path)
   }
 
@@ -236,22 +281,26 @@ export class Mirror {
    * Deletes a file, and the folders that this leaves empty. Needed folders stay, so that they keep their
    * permissions.
    */
-  #remove(path: string, neededFolders: ReadonlySet<string>): void {
+  #remove(path: string): void {
     const stats = this.#statWithoutSymlinks(path)
     if (stats === undefined || stats.isDirectory()) return
     unlinkSync(this.#resolve(path))
 
     for (const folder of listAncestors(path).reverse()) {
-      if (neededFolders.has(folder) || readdirSync(this.#resolve(folder)).length > 0) return
+      if (this.#files.hasFolder(folder) || readdirSync(this.#resolve(folder)).length > 0) return
       rmdirSync(this.#resolve(folder))
     }
   }
 
-  #saveManifest(change: Partial<Manifest>): void {
-    this.#manifest = { ...this.#manifest, ...change }
+  #saveManifest(): void {
+    const manifest: Manifest = {
+      prefix: this.#prefix,
+      files: [...this.#files],
+      isUnsettled: this.#isUnsettled,
+    }
 
     const temporaryPath = `${this.#manifestPath}.new`
-    writeDurably(temporaryPath, JSON.stringify(this.#manifest))
+    writeDurably(temporaryPath, JSON.stringify(manifest))
     renameSync(temporaryPath, this.#manifestPath)
   }
 
@@ -274,24 +323,13 @@ function lstatIfExists(path: string): Stats | undefined {
   return lstatSync(path, { throwIfNoEntry: false })
 }
 
-/** Returns `a` and `a/b` for `a/b/c`. */
-function listAncestors(path: string): string[] {
-  const slashes = [...path.matchAll(/\//g)]
-  return slashes.map(({ index }) => path.slice(0, index))
+/** A key also decides whether the keys of its ancestors can have files, because they must be folders. */
+function listAffectedPaths(path: string): string[] {
+  return isValidPath(path) ? [path, ...listAncestors(path)] : [path]
 }
 
-/** Returns the paths that cannot be files regardless of what is on disk, each with the reason. */
-function findInvalidPaths(paths: readonly string[]): Map<string, string> {
-  const rejections = new Map<string, string>()
-  for (const path of paths) {
-    if (!path.split('/').every(isValidName)) rejections.set(path, 'it is not a valid file path')
-  }
-
-  const folders = new Set(paths.filter((path) => !rejections.has(path)).flatMap(listAncestors))
-  for (const path of paths) {
-    if (folders.has(path)) rejections.set(path, 'it is also the folder of other keys')
-  }
-  return rejections
+function isValidPath(path: string): boolean {
+  return path.split('/').every(isValidName)
 }
 
 function isValidName(name: string): boolean {
