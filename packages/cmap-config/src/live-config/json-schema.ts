@@ -92,10 +92,9 @@ export function listValues(schema: JsonSchema): readonly unknown[] | undefined {
 
 /** Checks only the keywords `type`, `const` and `enum`. */
 export function allowsValue(schema: JsonSchema, value: unknown): boolean {
-  if (schema.type !== undefined) {
-    const types = [schema.type].flat()
-    if (!types.some((type) => hasType(value, type))) return false
-  }
+  const { type: types } = schema
+  if (typeof types === 'string' && !hasType(value, types)) return false
+  if (typeof types === 'object' && !types.some((type) => hasType(value, type))) return false
 
   const allowedValues = listValues(schema)
   return allowedValues === undefined || allowedValues.includes(value)

@@ -3,8 +3,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { checkSignalOption } from '@quorate/util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
+import type { AcceptedInput } from './accepted-input.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew } from './problems.ts'
-import { type Accepted, accept, type Readings, toRawValue } from './schema.ts'
+import { type Accepted, accept, acceptChanges, type Readings, toRawValue } from './schema.ts'
 import { Shape } from './shape.ts'
 
 export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
@@ -126,6 +127,13 @@ type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>> & {
   readonly separator: string
 }
 
+interface Outcome<T> {
+  /** `null` if the configuration cannot be used. */
+  readonly accepted: Accepted<T> | null
+
+  readonly problems: readonly ConfigProblem[]
+}
+
 /** See {@link liveConfig}. Closing it does not close the map. */
 export class LiveConfig<T> implements AsyncDisposable {
   /** Prefix of the keys, with its final dot or slash. */
@@ -151,6 +159,9 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** `null` until the first evaluation has ended. */
   #current: Accepted<T> | null = null
+
+  /** The schema's input for `#current`; `null` while the schema rejects any key. */
+  #input: AcceptedInput | null = null
 
   #problems: readonly ConfigProblem[] = []
 
@@ -275,9 +286,9 @@ export class LiveConfig<T> implements AsyncDisposable {
 
     while (this.#pending.length > 0) {
       const changes = this.#pending.shift() as SourceChanges
-      this.#record(changes.differences)
+      const changedValues = this.#record(changes.differences)
 
-      const { accepted, problems } = await this.#evaluate()
+      const { accepted, problems } = (await this.#evaluateChanges(changedValues)) ?? (await this.#evaluate())
       if (this.#isClosed) return
 
       this.#recordAndReportProblems(problems)
@@ -287,26 +298,45 @@ export class LiveConfig<T> implements AsyncDisposable {
     this.#isEvaluating = false
   }
 
-  #record(differences: SourceChanges['differences']): void {
+  /** Returns the new raw values by path, with `undefined` for a deleted key. */
+  #record(differences: SourceChanges['differences']): Readings {
+    const changedValues = new Map<string, unknown>()
+
     for (const { key, value } of differences) {
       const path = key.slice(this.prefix.length)
       if (value === undefined) this.#rawValues.delete(path)
       else this.#rawValues.set(path, toRawValue(value))
+      changedValues.set(path, this.#rawValues.get(path))
     }
+
+    return changedValues
   }
 
-  async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
+  /** Returns `null` if the changes need a full evaluation. */
+  async #evaluateChanges(changedValues: Readings): Promise<Outcome<T> | null> {
+    if (this.#input === null) return null
+
+    const { readings } = this.#current as Accepted<T>
+    const accepted = await acceptChanges(this.#schema, this.#input, changedValues, readings)
+    if (accepted === null) return null
+
+    deepFreeze(accepted.value)
+    return { accepted, problems: this.#problems }
+  }
+
+  async #evaluate(): Promise<Outcome<T>> {
     // A key equal to the prefix is reported separately, because its path, '', means the whole configuration.
     const rawValues = new Map(this.#rawValues)
     const hasNamelessKey = rawValues.has('')
     rawValues.delete('')
 
-    const { accepted, rejections } = await accept(
+    const { accepted, rejections, input } = await accept(
       this.#schema,
       rawValues,
       this.#current?.readings ?? null,
       this.#separator,
     )
+    this.#input = input
     if (accepted !== null) deepFreeze(accepted.value)
 
     const problems = [...rejections].map(([path, reason]) => ({
@@ -338,10 +368,18 @@ export class LiveConfig<T> implements AsyncDisposable {
 }
 
 function listDifferences(prefix: string, before: Readings, after: Readings): ConfigDifference[] {
-  const paths = [...new Set([...before.keys(), ...after.keys()])]
-  return paths
-    .map((path) => ({ key: prefix + path, value: after.get(path), oldValue: before.get(path) }))
-    .filter(({ value, oldValue }) => !isDeepStrictEqual(value, oldValue))
+  const differences: ConfigDifference[] = []
+
+  for (const [path, oldValue] of before) {
+    const value = after.get(path)
+    const isSame = Object.is(value, oldValue) || isDeepStrictEqual(value, oldValue)
+    if (!isSame) differences.push({ key: prefix + path, value, oldValue })
+  }
+  for (const [path, value] of after) {
+    if (!before.has(path)) differences.push({ key: prefix + path, value, oldValue: undefined })
+  }
+
+  return differences
 }
 
 /**

@@ -29,6 +29,21 @@ export interface Nested {
 
   /** Returns the path of the key or section from which a part of `value` comes. */
   locate(valuePath: Path): string
+
+  /**
+   * Returns where a key's value is within `value`. Returns `null` if there is no such key, or if its value
+   * helps to choose the variant of a union.
+   */
+  readonly findSlot: (path: string) => Slot | null
+}
+
+/** The place of one key's value in the nested input. */
+export interface Slot {
+  /** The last level of the key's path. */
+  readonly name: string
+
+  readonly valuePath: Path
+  readonly shape: Shape
 }
 
 export interface NestOptions {
@@ -56,7 +71,24 @@ export function nest(
     readings: builder.converted,
     unreadable: builder.unreadable,
     locate: (valuePath) => toKeyPath(root, valuePath).join(separator),
+    findSlot: (path) => (builder.converted.has(path) ? findSlot(root, shape, path.split(separator)) : null),
   }
+}
+
+function findSlot(root: Section, rootShape: Shape, path: Path): Slot | null {
+  const valuePath: string[] = []
+  let section = root
+  let shape = rootShape
+
+  for (const name of path) {
+    if (shape.isUnion) return null
+
+    valuePath.push(section.items === null ? name : `${section.items.indexOf(name)}`)
+    section = section.get(name) as Section
+    shape = shape.at(name)
+  }
+
+  return { name: path.at(-1) as string, valuePath, shape }
 }
 
 function buildTree(rawValues: ReadonlyMap<string, unknown>, separator: string): Section {

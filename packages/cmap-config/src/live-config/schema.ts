@@ -7,6 +7,7 @@
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
+import { AcceptedInput } from './accepted-input.ts'
 import { type Nested, nest } from './nest.ts'
 import { hideValues, suggestName } from './problems.ts'
 import { Shape } from './shape.ts'
@@ -29,6 +30,9 @@ export interface Evaluation<T> {
   readonly accepted: Accepted<T> | null
 
   readonly rejections: Rejections
+
+  /** The input from which the next evaluation can start; `null` if there are rejections. */
+  readonly input: AcceptedInput | null
 }
 
 /**
@@ -51,11 +55,14 @@ export async function accept<T>(
     // Only a default or an earlier value may replace an invalid one. An empty section is neither.
     const missing = lastAccepted === null ? [...rejections.keys()] : []
     const nested = nest(readings, { shape, separator, missing })
+    const input = rejections.size === 0 ? new AcceptedInput(nested) : null
     const result = await validate(schema, nested)
 
     const finish = (accepted: Accepted<T> | null): Evaluation<T> => {
       const unknownKeys = findUnknownKeys(nested, shape, rawValues, separator)
-      return { accepted, rejections: sortByPath(new Map([...unknownKeys, ...rejections])) }
+      const allRejections = sortByPath(new Map([...unknownKeys, ...rejections]))
+      const isFlawless = accepted !== null && allRejections.size === 0
+      return { accepted, rejections: allRejections, input: isFlawless ? input : null }
     }
     if (result.issues === undefined) return finish({ value: result.value, readings: nested.readings })
 
@@ -68,6 +75,29 @@ export async function accept<T>(
 
     if (newlyRejected.length === 0 || rejections.has('')) return finish(null)
   }
+}
+
+/**
+ * Gives the same result as `accept` without looking at the unchanged keys, or returns `null` if only `accept`
+ * can decide. In that case, `input` must not be used again.
+ *
+ * @param changedValues raw values by path, with `undefined` for a deleted key
+ */
+export async function acceptChanges<T>(
+  schema: StandardSchemaV1<unknown, T>,
+  input: AcceptedInput,
+  changedValues: Readings,
+  lastAccepted: Readings,
+): Promise<Accepted<T> | null> {
+  const changedReadings = input.replace(changedValues)
+  if (changedReadings === null) return null
+
+  const result = await runSchema(schema, input.copy())
+  if (result.issues !== undefined) return null
+
+  const readings = new Map(lastAccepted)
+  for (const [path, reading] of changedReadings) readings.set(path, reading)
+  return { value: result.value, readings }
 }
 
 /** Removes the keys for which the nested input has no place, and returns the reasons. */
@@ -96,23 +126,14 @@ function removeMisplaced(
   return rejections
 }
 
-/**
- * Returns the schema's result, or the first issue of each path. An error that it throws concerns the whole
- * configuration.
- */
+/** Returns the schema's result, or the first issue of each path. */
 async function validate<T>(
   schema: StandardSchemaV1<unknown, T>,
   { value, locate, unreadable }: Nested,
 ): Promise<{ readonly value: T; readonly issues?: undefined } | { readonly issues: Rejections }> {
   if (unreadable.size > 0) return { issues: unreadable }
 
-  let result: StandardSchemaV1.Result<T>
-  try {
-    result = await schema['~standard'].validate(value)
-  } catch (error) {
-    // Report only the error's name, because its message may quote a secret value, as `JSON.parse` does.
-    result = { issues: [{ message: `the schema threw ${error instanceof Error ? error.name : 'a value'}` }] }
-  }
+  const result = await runSchema(schema, value)
   if (result.issues === undefined) return { value: result.value }
 
   const issues = new Map<string, string>()
@@ -125,6 +146,19 @@ async function validate<T>(
   }
 
   return { issues }
+}
+
+/** An error that the schema throws becomes an issue of the whole configuration. */
+async function runSchema<T>(
+  schema: StandardSchemaV1<unknown, T>,
+  input: unknown,
+): Promise<StandardSchemaV1.Result<T>> {
+  try {
+    return await schema['~standard'].validate(input)
+  } catch (error) {
+    // Report only the error's name, because its message may quote a secret value, as `JSON.parse` does.
+    return { issues: [{ message: `the schema threw ${error instanceof Error ? error.name : 'a value'}` }] }
+  }
 }
 
 /**

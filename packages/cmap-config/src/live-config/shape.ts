@@ -3,6 +3,8 @@
 //
 // A shape describes one path within the schema. It consists of variants, one for each alternative of a union.
 // A shape without variants knows nothing about its path, and therefore allows every value.
+//
+// Each change of a configuration consults the shape of every key, so shapes are built once and then reused.
 
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 import {
@@ -36,27 +38,73 @@ const typeNames: Readonly<Record<string, string>> = {
   object: 'a section, as further keys or as JSON',
 }
 
+/** The data that all shapes of one schema share. */
+interface Root {
+  readonly schema: JsonSchema
+  readonly childShapes: ShapeTrie
+}
+
+/** Finds a shape by the list of schemas from which it was built. Its size is bounded by the schema's. */
+interface ShapeTrie {
+  shape?: Shape
+  readonly branches: Map<unknown, ShapeTrie>
+}
+
+const createRoot = (schema: JsonSchema): Root => ({ schema, childShapes: { branches: new Map() } })
+
 const shapeCache = new WeakMap<StandardSchemaV1, Shape>()
 
 /** The values that a schema accepts at one path. */
 export class Shape {
   /** The shape of a schema that does not describe itself. */
-  static readonly unknown: Shape = new Shape({}, [])
+  static readonly unknown: Shape = new Shape(createRoot({}), [])
 
   /** Why the schema has no JSON Schema; `null` if it has one. */
   readonly problem: string | null
 
   readonly isNullable: boolean
-  readonly #root: JsonSchema
+
+  /** True if the schema runs its own function on the input, which may then have any type. */
+  readonly isPreprocessed: boolean
+
+  /** True if the schema accepts only strings of a certain form, such as URLs. */
+  readonly hasFormat: boolean
+
+  /** True if the schema accepts neither objects nor arrays. */
+  readonly isScalar: boolean
+
+  readonly hasDefault: boolean
+
+  /** Whether keys below this path form an object or an array; `null` if the schema names both or neither. */
+  readonly container: 'object' | 'array' | null
+
+  /** The properties and positions that every variant requires. */
+  readonly required: readonly string[]
+
+  readonly #root: Root
 
   /** Excludes the variant for `null`, because no key can hold that value. */
   readonly #variants: readonly Variant[]
 
-  private constructor(root: JsonSchema, variants: readonly Variant[], problem: string | null = null) {
+  /** The schemas of all variants. */
+  readonly #schemas: readonly JsonSchema[]
+
+  /** One shape for each variant; `undefined` until `narrow` needs them. */
+  #alternatives: readonly Shape[] | undefined
+
+  private constructor(root: Root, variants: readonly Variant[], problem: string | null = null) {
     this.problem = problem
     this.isNullable = variants.flat().some(({ type }) => type?.includes('null'))
     this.#root = root
     this.#variants = variants.filter((variant) => !variant.some(({ type }) => type === 'null'))
+    this.#schemas = this.#variants.flat()
+
+    this.isPreprocessed = this.#schemas.some(({ preprocessed }) => preprocessed)
+    this.hasFormat = this.#schemas.some(({ format, pattern }) => format ?? pattern)
+    this.isScalar = !this.isPreprocessed && !this.allows({}) && !this.allows([])
+    this.hasDefault = this.#schemas.some((schema) => 'default' in schema)
+    this.container = findContainer(this.#schemas)
+    this.required = listRequiredByAll(this.#variants)
   }
 
   static of(schema: StandardSchemaV1): Shape {
@@ -68,36 +116,23 @@ export class Shape {
   static #create(schema: StandardSchemaV1): Shape {
     const { jsonSchema, vendor }: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> =
       schema['~standard']
-    if (jsonSchema === undefined) return new Shape({}, [], 'it does not implement Standard JSON Schema')
+    if (jsonSchema === undefined) {
+      return new Shape(createRoot({}), [], 'it does not implement Standard JSON Schema')
+    }
 
     try {
       const root = jsonSchema.input({
         target: 'draft-2020-12',
         ...(vendor === 'zod' && { libraryOptions: zodOptions }),
       })
-      return new Shape(root, expand(root, root))
+      return new Shape(createRoot(root), expand(root, root))
     } catch (error) {
-      return new Shape({}, [], `creating it failed: ${(error as Error).message}`)
+      return new Shape(createRoot({}), [], `creating it failed: ${(error as Error).message}`)
     }
   }
 
-  /** True if the schema runs its own function on the input, which may then have any type. */
-  get isPreprocessed(): boolean {
-    return this.#schemas.some(({ preprocessed }) => preprocessed)
-  }
-
-  /** True if the schema accepts only strings of a certain form, such as URLs. */
-  get hasFormat(): boolean {
-    return this.#schemas.some(({ format, pattern }) => format ?? pattern)
-  }
-
-  /** True if the schema accepts neither objects nor arrays. */
-  get isScalar(): boolean {
-    return !this.isPreprocessed && !this.allows({}) && !this.allows([])
-  }
-
-  get hasDefault(): boolean {
-    return this.#schemas.some((schema) => 'default' in schema)
+  get isUnion(): boolean {
+    return this.#variants.length > 1
   }
 
   /** The definitions to which the schema refers here. They may contain this shape again. */
@@ -105,22 +140,9 @@ export class Shape {
     return this.#schemas.flatMap(({ $ref }) => $ref ?? [])
   }
 
-  /** Whether keys below this path form an object or an array; `null` if the schema names both or neither. */
-  get container(): 'object' | 'array' | null {
-    const types = this.#schemas.flatMap(({ type }) => type)
-    if (types.includes('object') === types.includes('array')) return null
-    return types.includes('object') ? 'object' : 'array'
-  }
-
   /** The declared properties. */
   get names(): string[] {
     return this.#schemas.flatMap(({ properties = {} }) => Object.keys(properties))
-  }
-
-  /** The properties and positions that every variant requires. */
-  get required(): string[] {
-    const [first = [], ...others] = this.#variants.map((variant) => variant.flatMap(listRequired))
-    return first.filter((name) => others.every((names) => names.includes(name)))
   }
 
   /** Number of items that have a fixed position, as in a tuple. */
@@ -128,10 +150,19 @@ export class Shape {
     return Math.max(0, ...this.#schemas.map(({ prefixItems = [] }) => prefixItems.length))
   }
 
-  /** Returns the shape of a property or an item. */
+  /** Returns the shape of a property or an item. Names to which the same schemas apply share one shape. */
   at(name: string): Shape {
-    const variants = this.#variants.flatMap((variant) => this.#childVariants(variant, name))
-    return new Shape(this.#root, variants)
+    let node = this.#root.childShapes
+    for (const variant of this.#variants) {
+      for (const schema of variant) node = descend(node, schemaAt(name, schema))
+      node = descend(node, 'end of variant')
+    }
+
+    node.shape ??= new Shape(
+      this.#root,
+      this.#variants.flatMap((variant) => this.#childVariants(variant, name)),
+    )
+    return node.shape
   }
 
   /** Returns this shape with only the values of one type. */
@@ -199,11 +230,12 @@ export class Shape {
    * @param fits returns whether the section's value of this name can have this shape
    */
   narrow(names: readonly string[], fits: (name: string, childShape: Shape) => boolean): Shape {
-    if (this.#variants.length < 2) return this
+    if (!this.isUnion) return this
 
-    const fitting = this.#variants
-      .map((variant) => new Shape(this.#root, [variant]))
-      .filter((shape) => !shape.isScalar && names.every((name) => fits(name, shape.at(name))))
+    this.#alternatives ??= this.#variants.map((variant) => new Shape(this.#root, [variant]))
+    const fitting = this.#alternatives.filter(
+      (shape) => !shape.isScalar && names.every((name) => fits(name, shape.at(name))),
+    )
     if (fitting.length === 0) return this
 
     const complete = fitting.find((shape) => shape.#isSatisfiedBy(names))
@@ -219,11 +251,6 @@ export class Shape {
     if (!hasRequired) return false
 
     return !this.#isStrict || names.every((name) => this.#declares(name))
-  }
-
-  /** The schemas of all variants. */
-  get #schemas(): JsonSchema[] {
-    return this.#variants.flat()
   }
 
   get #isStrict(): boolean {
@@ -247,8 +274,28 @@ export class Shape {
 
   #childVariants(variant: Variant, name: string): Variant[] {
     const allOf = variant.flatMap((schema) => schemaAt(name, schema) ?? [])
-    return allOf.length === 0 ? [] : expand({ allOf }, this.#root)
+    return allOf.length === 0 ? [] : expand({ allOf }, this.#root.schema)
   }
+}
+
+function descend({ branches }: ShapeTrie, key: unknown): ShapeTrie {
+  let branch = branches.get(key)
+  if (branch === undefined) {
+    branch = { branches: new Map() }
+    branches.set(key, branch)
+  }
+  return branch
+}
+
+function findContainer(schemas: readonly JsonSchema[]): Shape['container'] {
+  const types = schemas.flatMap(({ type }) => type)
+  if (types.includes('object') === types.includes('array')) return null
+  return types.includes('object') ? 'object' : 'array'
+}
+
+function listRequiredByAll(variants: readonly Variant[]): string[] {
+  const [first = [], ...others] = variants.map((variant) => variant.flatMap(listRequired))
+  return first.filter((name) => others.every((names) => names.includes(name)))
 }
 
 /** The part of zod's internals that we read. `in` is the first stage of a pipe. */
