@@ -138,7 +138,10 @@ for (const [name, start] of Object.entries(bursts)) {
   test(`the event loop stays responsive, and readers see only whole entries, during a burst of ${name}`, async () => {
     const network = new MemoryNetwork({ nodes: [1, 2] })
     const disk = new MemoryDisk()
-    await using replica = await open({ transport: network.node(1), storage: disk.open() })
+
+    // A snapshot would leave the restart below nothing to replay.
+    const limits = { logBytesMax: 2 ** 40 }
+    await using replica = await open({ transport: network.node(1), storage: disk.open(), limits })
 
     const seen = new Map<number, unknown>()
     const checkConsistency = (): void => {

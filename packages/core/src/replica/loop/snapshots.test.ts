@@ -12,6 +12,7 @@ import { defineMachine } from '../../machine/define/define-machine.ts'
 import type { Storage, Stored } from '../../ports/storage.ts'
 import type { Channel, Transport } from '../../ports/transport.ts'
 import { type Cluster, type CounterReplica, counter, onCluster, onOneNode } from '../cluster.test-support.ts'
+import { systemClock } from '../open/clock.ts'
 import { openReplica } from '../open/open-replica.ts'
 import type { ReplicaOptions } from '../open/options.ts'
 import type { Replica } from '../replica.ts'
@@ -20,7 +21,7 @@ import { ChunkBuffers } from './snapshots.ts'
 
 const test = suite('snapshots')
 
-type Bounds = Pick<ReplicaOptions, 'limits' | 'timeouts'>
+type Bounds = Pick<ReplicaOptions, 'clock' | 'limits' | 'timeouts'>
 
 async function open(cluster: Cluster, disk: MemoryDisk, bounds: Bounds): Promise<CounterReplica> {
   const replica = await cluster.open(1, { storage: disk.open(), ...bounds })
@@ -220,13 +221,17 @@ test(
 test(
   'a large state is not stored again while the log grows only a little',
   onOneNode(async (cluster) => {
-    const disk = new MemoryDisk()
-    const replica = await open(cluster, disk, { limits: { logBytesMax: 100 } })
+    // The stopwatch stands still, so that only the size of the log causes snapshots, even on a slow host.
+    const clock = { ...systemClock, stopwatchMs: () => 0 }
+    const replica = await open(cluster, new MemoryDisk(), { clock, limits: { logBytesMax: 100 } })
     await Promise.all(Array.from({ length: 2000 }, (_, n) => replica.submit.register(`name ${n}`)))
+
+    replica.admin.tune({ timeouts: { snapshotMs: 1 } })
     await waitUntil(
       () => replica.status.stored?.snapshot === replica.status.applied,
       'a snapshot of all names',
     )
+    replica.admin.tune({ timeouts: { snapshotMs: undefined } })
 
     const before = replica.status.stored?.snapshot
     await add(replica, 20)
