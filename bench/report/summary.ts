@@ -44,8 +44,8 @@ export function formatSources(): string {
     const results = readRawResults(bench)
     if (results === null) continue
 
-    const { node, cpu } = results.versions
-    const setup = `commit ${results.commit}, Node.js ${node}, ${cpu}`
+    const { quorate, node, cpu } = results.versions
+    const setup = `Quorate ${quorate} at commit ${results.commit}, Node.js ${node}, ${cpu}`
     const links = linksBySetup.get(setup) ?? []
     linksBySetup.set(setup, [...links, `[${bench}](../performance/${bench}.json)`])
   }
