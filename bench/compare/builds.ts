@@ -19,17 +19,22 @@ export interface Builds {
 }
 
 /** @throws {Error} if etcd is not installed */
-export async function prepareBuilds(progress: BenchContext['progress']): Promise<Builds> {
+export async function prepareShipped(progress: BenchContext['progress']): Promise<Omit<Builds, 'goClient'>> {
   const missing = findMissing('etcd')
   if (missing !== null) throw new Error(`The benchmark compares with etcd 3.5. ${missing}`)
-  installMissingPackages(goPackages)
 
   const folder = createDiskFolder()
-  progress('Building the package and the Go client ...')
-  const shipped = await buildShipped(join(folder, 'package'))
-  const goClient = await buildGoClient(folder)
+  progress('Building the package ...')
+  return { shipped: await buildShipped(join(folder, 'package')), folder }
+}
 
-  return { shipped, goClient, folder }
+/** @throws {Error} if etcd is not installed */
+export async function prepareBuilds(progress: BenchContext['progress']): Promise<Builds> {
+  const { shipped, folder } = await prepareShipped(progress)
+
+  installMissingPackages(goPackages)
+  progress('Building the Go client ...')
+  return { shipped, goClient: await buildGoClient(folder), folder }
 }
 
 export function readBuildVersions(shipped: Shipped): BenchResult['versions'] {

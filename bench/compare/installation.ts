@@ -139,13 +139,17 @@ function isShipped(system: ServerSystem): system is Shipped {
   return 'cli' in system
 }
 
-/** Applies the settings that `quorate cluster init` would write, and raises Quorate's size limits. */
-function configureCorosync(conf: CorosyncConf, overrides: InstallationOptions['totem']): void {
+/** Applies the settings that `quorate cluster init` would write. */
+export function configureTotem(conf: CorosyncConf, overrides: InstallationOptions['totem'] = {}): void {
   for (const [key, value] of Object.entries({ ...totemSettings, ...overrides })) {
     conf.set(`totem.${key}`, value)
   }
   conf.set('totem.interface.0.linknumber', 0)
   conf.set('totem.interface.0.knet_ping_interval', pingIntervalMs)
+}
+
+function configureCorosync(conf: CorosyncConf, overrides: InstallationOptions['totem']): void {
+  configureTotem(conf, overrides)
 
   // The limits must be high because no system compacts its history in a run, and one client makes all puts.
   conf.set('quorate.store.bytesPerClientMax', gibibyte)

@@ -14,7 +14,7 @@ const withPeers = clusterTest('the comparisons', findMissing('etcd'))
 const withRaft = clusterTest('the comparison with hashicorp/raft', findMissing('raft'))
 
 function chooseSuite(name: string, needsCluster: boolean) {
-  if (name === 'compare' || name === 'load') return withPeers
+  if (['compare', 'features', 'load'].includes(name)) return withPeers
   if (name === 'raft') return withRaft
   return needsCluster ? onDaemons : test
 }
