@@ -28,10 +28,12 @@ const onHoldProblem: FoundProblem = {
 
 /** Registers the problem checks and starts recording failed runs. Returns a function that stops recording. */
 export function reportProblems(node: JobsNode): () => void {
+  const checkJobs = createJobChecker()
+
   // Each kind has its own list, so that many failing jobs do not hide one that cannot run.
-  node.addProblems(() => findUnrunnable(node.state))
-  node.addProblems(() => findFailing(node.state))
-  node.addProblems(() => findOverdue(node.state))
+  node.addProblems(() => checkJobs(node.state).unrunnable)
+  node.addProblems(() => describeFailing(node.state, checkJobs(node.state).failing))
+  node.addProblems(() => describeOverdue(checkJobs(node.state).overdue))
   node.addProblems(() => (isOnHold(node.replica) ? [onHoldProblem] : []))
 
   return followEndedRuns(node, (run) => {
@@ -69,10 +71,70 @@ function describeFailure({ status, node, message, exitCode }: Run): string {
   return phrase
 }
 
-function* findFailing(state: ReadonlyJobsState): Iterable<FoundProblem> {
-  for (const [, job] of state.jobs) {
-    if (!job.isBroken || job.isPaused) continue
+/** The jobs that have a problem, by its kind. Paused jobs have none. */
+interface TroubledJobs {
+  readonly unrunnable: readonly FoundProblem[]
+  readonly failing: readonly Job[]
+  readonly overdue: readonly Job[]
+}
 
+type JobsAndNodes = Pick<ReadonlyJobsState, 'jobs' | 'nodes'>
+
+/** Returns a function that visits all jobs only if a job or a node has changed since its last call. */
+export function createJobChecker(): (state: JobsAndNodes) => TroubledJobs {
+  let last: (JobsAndNodes & { readonly troubled: TroubledJobs }) | undefined
+
+  return ({ jobs, nodes }) => {
+    if (last?.jobs !== jobs || last.nodes !== nodes) {
+      last = { jobs, nodes, troubled: findTroubledJobs({ jobs, nodes }) }
+    }
+    return last.troubled
+  }
+}
+
+function findTroubledJobs(state: JobsAndNodes): TroubledJobs {
+  const unrunnable: FoundProblem[] = []
+  const failing: Job[] = []
+  const overdue: Job[] = []
+
+  // Most jobs require the same labels, so the search for a node is cached.
+  const hasNodeByLabels = new Map<string, boolean>()
+
+  for (const [, job] of state.jobs) {
+    if (job.isPaused) continue
+    if (job.isBroken) failing.push(job)
+    if (job.isOverdue) overdue.push(job)
+
+    const missingCause = findMissingCause(state, job.spec)
+    if (missingCause !== null) unrunnable.push(describeMissingCause(job, missingCause))
+
+    const labels = requiredLabels(job.spec).join(', ')
+    if (!hasNodeByLabels.has(labels)) {
+      hasNodeByLabels.set(labels, findCapableNodes(state, job.spec).length > 0)
+    }
+    if (!hasNodeByLabels.get(labels)) unrunnable.push(describeMissingNode(job, labels))
+  }
+  return { unrunnable, failing, overdue }
+}
+
+function describeMissingCause(job: Job, missingCause: string): FoundProblem {
+  return describeJob(
+    'job-unrunnable',
+    job,
+    `never starts, because ${missingCause}`,
+    'Change, pause or delete it',
+  )
+}
+
+function describeMissingNode(job: Job, labels: string): FoundProblem {
+  const hint =
+    'Start the application with its handler, give a node its tag, or list its user in ' +
+    '/etc/quorate/job-users. Or change the job'
+  return describeJob('job-unrunnable', job, `cannot run, because no present node has all of: ${labels}`, hint)
+}
+
+function* describeFailing(state: ReadonlyJobsState, jobs: readonly Job[]): Iterable<FoundProblem> {
+  for (const job of jobs) {
     let symptom = 'is failing'
     const failedRun = findLastFailure(state, job)
     if (failedRun !== undefined) symptom += `. Run ${failedRun.id} ${describeFailure(failedRun)}`
@@ -89,40 +151,10 @@ function findLastFailure({ runs }: ReadonlyJobsState, job: Job): Run | undefined
   return undefined
 }
 
-function* findOverdue({ jobs }: ReadonlyJobsState): Iterable<FoundProblem> {
-  for (const [, job] of jobs) {
-    if (!job.isOverdue || job.isPaused) continue
-
+function* describeOverdue(jobs: readonly Job[]): Iterable<FoundProblem> {
+  for (const job of jobs) {
     const symptom = 'is overdue: it has not succeeded in the expected time'
     yield describeJob('job-overdue', job, symptom, 'See why with "quorate job history"')
-  }
-}
-
-function* findUnrunnable(state: ReadonlyJobsState): Iterable<FoundProblem> {
-  // Most jobs require the same labels, so the search for a node is cached.
-  const hasNodeByLabels = new Map<string, boolean>()
-
-  for (const [, job] of state.jobs) {
-    if (job.isPaused) continue
-
-    const missingCause = findMissingCause(state, job.spec)
-    if (missingCause !== null) {
-      const symptom = `never starts, because ${missingCause}`
-      yield describeJob('job-unrunnable', job, symptom, 'Change, pause or delete it')
-    }
-
-    const labels = requiredLabels(job.spec).join(', ')
-    if (!hasNodeByLabels.has(labels)) {
-      hasNodeByLabels.set(labels, findCapableNodes(state, job.spec).length > 0)
-    }
-
-    if (!hasNodeByLabels.get(labels)) {
-      const symptom = `cannot run, because no present node has all of: ${labels}`
-      const hint =
-        'Start the application with its handler, give a node its tag, or list its user in ' +
-        '/etc/quorate/job-users. Or change the job'
-      yield describeJob('job-unrunnable', job, symptom, hint)
-    }
   }
 }
 
