@@ -78,18 +78,22 @@ export function* listAfter<Row, Item>(
 const ignoredCursorMessage =
   "The list of call.page must start after the cursor. Or return a table's range, prefix or where itself, and map its rows with the third argument"
 
-/** Collects items until the page is full, the entries run out, or `searchMs` has passed. */
-export async function fillPage<Item>(
-  entries: AsyncIterable<PageEntry<Item>>,
+/**
+ * Collects items until the page is full, the entries run out, or `searchMs` has passed. It yields wherever it
+ * may be paused.
+ */
+export function* fillPage<Item>(
+  entries: Iterable<PageEntry<Item>>,
   limit: number,
-): Promise<Page<Item>> {
+): Generator<void, Page<Item>> {
   const endMs = performance.now() + searchMs
   const items: Item[] = []
   let lastEntryCursor: string | null = null
   let lastItemCursor: string | null = null
   let jsonLength = 0
 
-  for await (const entry of entries) {
+  for (const entry of entries) {
+    yield
     if (entry === undefined) continue
 
     const [cursor, item] = entry

@@ -19,7 +19,13 @@ import type {
 import { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import { type FairScheduler, nobody, throwIfDisconnected } from '../overload/fair-scheduler.ts'
+import {
+  type FairScheduler,
+  nobody,
+  type Requester,
+  type Stage,
+  throwIfDisconnected,
+} from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { SharedReads } from '../overload/shared-reads.ts'
@@ -78,6 +84,9 @@ interface NodeRole<M extends Machine> {
   readonly machine?: M | undefined
   readonly isRunning?: () => boolean
 }
+
+/** All unknown clients share one queue, in which `resume` would make each iteration wait for another. */
+const stageAfterPause = (client: Requester): Stage => (client === nobody ? 'begin' : 'resume')
 
 /** Gives a service's `setup` and operations access to the replica and to the rest of the node. */
 export class ServiceNode<M extends Machine = Machine> {
@@ -305,14 +314,44 @@ export class ServiceNode<M extends Machine = Machine> {
     const { scheduler } = this.#host
     const { client } = scheduler
 
-    // All unknown clients share one queue, in which `resume` would make each iteration wait for another.
-    const stage = client === nobody ? 'begin' : 'resume'
-
     for (const item of items) {
       yield item
-      if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
+      if (!scheduler.hasTime()) await scheduler.call(client, stageAfterPause(client), () => {})
       throwIfDisconnected(client)
     }
+  }
+
+  /**
+   * Like `yielding`, but several times cheaper for small steps. Runs a generator that yields wherever it may
+   * be paused, and returns its result. If the work fits into the client's turn, it returns synchronously.
+   *
+   * @throws {RequestError} `cancelled` if the client has disconnected, or its credential was revoked
+   */
+  runPausable<Result>(work: Generator<unknown, Result>): Result | Promise<Result> {
+    const { scheduler } = this.#host
+    const { client } = scheduler
+
+    const runTurn = (): IteratorResult<unknown, Result> => {
+      let step = work.next()
+      while (!step.done && scheduler.hasTime()) step = work.next()
+      return step
+    }
+
+    const runLaterTurns = async (): Promise<Result> => {
+      try {
+        for (;;) {
+          await scheduler.call(client, stageAfterPause(client), () => throwIfDisconnected(client))
+          const step = runTurn()
+          if (step.done) return step.value
+        }
+      } finally {
+        // Like a loop that ends early, this runs the generator's `finally` blocks.
+        work.return(undefined as never)
+      }
+    }
+
+    const step = runTurn()
+    return step.done ? step.value : runLaterTurns()
   }
 
   /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the first `await`. */

@@ -4,7 +4,7 @@ import { Rejection } from '@quorate/core'
 import type { Identity } from '@quorate/server'
 import { mayUse, ttlMsMax } from '../machine/leases.ts'
 import type { Pausable } from '../machine/reads.ts'
-import { keyBytes, type StoreState } from '../machine/state.ts'
+import type { StoreState } from '../machine/state.ts'
 import { toCaller } from '../server/key-scope.ts'
 import { etcdError } from './errors.ts'
 import { type Etcd, type Int64, type Methods, toBigInt, toLeaseId, toNumber } from './messages.ts'
@@ -75,8 +75,8 @@ export const leaseMethods = (etcd: Etcd): Methods => ({
   LeaseLeases: {
     role: 'reader',
     respond(_, { identity }) {
-      const { store } = etcd
-      return () => store.node.read((state) => store.runPausable(listLeases(etcd, state, identity)))
+      const { node } = etcd.store
+      return () => node.read((state) => node.runPausable(listLeases(etcd, state, identity)))
     },
   },
 })
@@ -138,7 +138,7 @@ function readTimeToLive(
     ID: `${id}`,
     TTL: Math.floor(lease.remainingMs / msPerSecond),
     grantedTTL: Math.ceil(lease.ttlMs / msPerSecond),
-    keys: lease.keys.map(keyBytes),
+    keys: lease.keys,
   }
 }
 

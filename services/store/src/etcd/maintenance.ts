@@ -7,7 +7,7 @@ import { RequestError } from '@quorate/server'
 import { Quota, RpcError } from '@quorate/server/internal'
 import { checkRevision } from '../machine/compaction.ts'
 import { type Pausable, scan } from '../machine/reads.ts'
-import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
+import { keyBytes, positionAt, type StoreState, unpackValue } from '../machine/state.ts'
 import { hasNoSpace } from '../server/problems.ts'
 import { etcdError } from './errors.ts'
 import {
@@ -173,7 +173,7 @@ function readHash({ store, header }: Etcd, requestedRevision = 0): Promise<objec
     if (requestedRevision > 0) checkRevision(state, requestedRevision)
     const revision = requestedRevision > 0 ? requestedRevision : state.revision
 
-    const hash = await store.runPausable(hashKeys(state, revision))
+    const hash = await store.node.runPausable(hashKeys(state, revision))
     return { header: header(state.revision), hash, compact_revision: state.compacted || neverCompacted }
   })
 }
@@ -186,7 +186,10 @@ function* hashKeys(state: StoreState, revision: number): Pausable<number> {
   for (const entry of scan(state, { from: '' }, positionAt(revision + 1))) {
     if (entry !== undefined) {
       const { key, value, modRevision } = entry
-      hash.update(`${key.length},${value.length},${modRevision}`).update(keyBytes(key)).update(value)
+      hash
+        .update(`${key.length},${value.length},${modRevision}`)
+        .update(keyBytes(key))
+        .update(unpackValue(value))
       bytesSincePause += value.length
     }
 

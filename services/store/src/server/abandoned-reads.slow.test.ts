@@ -14,7 +14,7 @@ const test = suite('abandoned reads')
 const group = await DevGroup.open(storeService, { ...patient, insecure: false })
 const work = new EventEmitter()
 
-function* endless(): Iterable<undefined> {
+function* endless(): Generator<undefined> {
   try {
     for (work.emit('started'); ; ) yield
   } finally {
@@ -23,9 +23,9 @@ function* endless(): Iterable<undefined> {
 }
 
 test.before(() => {
-  const { yielding } = ServiceNode.prototype
-  mock.method(ServiceNode.prototype, 'yielding', function (this: ServiceNode) {
-    return yielding.call(this, endless())
+  const { runPausable } = ServiceNode.prototype
+  mock.method(ServiceNode.prototype, 'runPausable', function (this: ServiceNode) {
+    return runPausable.call(this, endless())
   })
 })
 

@@ -7,7 +7,6 @@ import type { RouteHost } from '@quorate/server/http'
 import { countAttached } from '../machine/changes.ts'
 import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
 import type { store } from '../machine/machine.ts'
-import type { Pausable } from '../machine/reads.ts'
 import { keyBytesMax } from '../machine/settings.ts'
 import {
   isOneKey,
@@ -94,12 +93,12 @@ export class KeyValueStore {
       const submit = () => call.submit.transact(input)
       const submitted = isLarge ? this.#enqueueLarge(submit) : submit()
       result = await node.after(submitted, (outcome) =>
-        this.runPausable(readResult(node.state, transaction, outcome, responseBytesMax)),
+        node.runPausable(readResult(node.state, transaction, outcome, responseBytesMax)),
       )
     } else {
       result = await node.readMaybeStale(stale, (state) => {
         const outcome = evaluateReadOnly(state, input)
-        return this.runPausable(readResult(state, transaction, outcome, responseBytesMax))
+        return node.runPausable(readResult(state, transaction, outcome, responseBytesMax))
       })
     }
 
@@ -160,28 +159,6 @@ export class KeyValueStore {
     const scope = new KeyScope(identity)
     const keys = withKeys ? [...listAttached(state, id)].filter((key) => scope.has(key)) : []
     return { ttlMs: lease.ttlMs, remainingMs, keys }
-  }
-
-  /**
-   * Runs `work` to completion, letting the node serve other requests when it pauses. If it never pauses, the
-   * result is returned synchronously.
-   */
-  runPausable<Result>(work: Pausable<Result>): Result | Promise<Result> {
-    const firstStep = work.next()
-    return firstStep.done ? firstStep.value : this.#resumePausable(work)
-  }
-
-  async #resumePausable<Result>(work: Pausable<Result>): Promise<Result> {
-    // A loop discards the return value of a generator, so we capture it in a wrapper.
-    let result!: Result
-    function* pauses(): Iterable<undefined> {
-      result = yield* work
-    }
-
-    for await (const _ of this.node.yielding(pauses())) {
-      // Iterating is what drives the work.
-    }
-    return result
   }
 
   /**

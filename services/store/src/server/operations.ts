@@ -24,6 +24,7 @@ import {
   findEntry,
   findListStart,
   folderCursor,
+  formatListCursor,
   historyCursor,
   listCursor,
   listHistory,
@@ -186,14 +187,14 @@ export const commands = {
       prefix,
     }),
     result: z.void(),
-    async run(part, { context, node, identity }) {
+    async run(part, { node, identity }) {
       const input = await prepareImport(part, node, identity)
       const leases = part.leases.map(({ id, keys }) => ({ id: BigInt(id), keys }))
       const replaced = withPrefix(encodeKey(part.prefix))
 
       await node.read((state) => {
         checkPart(state, input)
-        return context.runPausable(checkLeases(state, leases, input.leaseOwner, replaced))
+        return node.runPausable(checkLeases(state, leases, input.leaseOwner, replaced))
       })
     },
   }),
@@ -250,13 +251,15 @@ export const queries = {
       let revision = 0
       let historyId = ''
 
-      const page = await call.page(input, (state) => {
+      const { items, cursor: lastKey } = await call.page({ limit: input.limit }, (state) => {
         const start = findListStart(replica, state, input.cursor)
         revision = start.revision
         historyId = replica.history.id
-        return listKeys(replica, state, { ranges, ...start }, historyId)
+        return listKeys(replica, state, { ranges, ...start })
       })
-      return { revision, historyId, ...page }
+
+      const cursor = lastKey === null ? null : formatListCursor(revision, historyId, lastKey)
+      return { revision, historyId, items, cursor }
     },
   }),
 
@@ -303,14 +306,14 @@ export const queries = {
       'keyBytes must not exceed bytes, which includes it',
     ),
     result: z.void(),
-    async run({ replaces, ...growth }, { context, node, identity }) {
+    async run({ replaces, ...growth }, { node, identity }) {
       const replaced = replaces === undefined ? null : withPrefix(encodeKey(replaces))
       if (replaced !== null && hasShare(identity)) {
         throw new RequestError(403, 'forbidden', 'Replacing keys needs the role operator, without prefixes')
       }
 
       await node.read((state) =>
-        context.runPausable(checkGrowth(node, state, { ...growth, replaced }, toCaller(identity))),
+        node.runPausable(checkGrowth(node, state, { ...growth, replaced }, toCaller(identity))),
       )
     },
   }),

@@ -94,21 +94,19 @@ export function* scanKeys(
   }
 }
 
+/** Each entry has its bare key in place of a cursor, so that only the last one needs `formatListCursor`. */
 export function* listKeys(
   replica: StoreReplica,
   state: StoreState,
   selection: KeySelection,
-  historyId: string,
 ): Iterable<PageEntry<KeyValue>> {
   for (const stored of scanKeys(state, selection)) {
-    if (stored === undefined) {
-      yield undefined
-      continue
-    }
-
-    const cursor = `${selection.revision}.${historyId}.${keyToCursor(stored.key)}`
-    yield [cursor, toKeyValue(replica, state, stored)]
+    yield stored && [stored.key, toKeyValue(replica, state, stored)]
   }
+}
+
+export function formatListCursor(revision: number, historyId: string, lastKey: Key): string {
+  return `${revision}.${historyId}.${keyToCursor(lastKey)}`
 }
 
 /**

@@ -1,11 +1,12 @@
 // The API for the job overview: a timeline of past and upcoming runs, totals, and change notifications.
 
+import type { JobTotals } from '@quorate/client'
 import type { Scope, Since } from '@quorate/server'
 import { reportNames, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
-import type { JobNode, ReadonlyJobsState, Run } from '../../machine/state.ts'
-import { define } from '../define.ts'
+import type { Job, JobNode, ReadonlyJobsState, Run } from '../../machine/state.ts'
+import { define, type JobsNode } from '../define.ts'
 import { isInState } from '../job-info.ts'
 import { nextTimes } from '../next-times.ts'
 import { jobState, jobTotals, schedule, searchText } from '../schemas.ts'
@@ -39,6 +40,19 @@ function toNodeInfo(node: JobNode, scope: Scope) {
 function* listRunsSince({ runs }: ReadonlyJobsState, fromMs: number): Iterable<readonly [string, Run]> {
   yield* runs.whereRange('open')
   yield* runs.whereRange('endedMs', { from: fromMs, reverse: true })
+}
+
+function* countJobs(node: JobsNode, jobs: Iterable<readonly [string, Job]>): Generator<void, JobTotals> {
+  const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
+
+  for (const [, job] of jobs) {
+    totals.jobs += 1
+    for (const state of jobState.options) {
+      if (isInState(state, job, node)) totals[state] += 1
+    }
+    yield
+  }
+  return totals
 }
 
 export const scheduleQueries = {
@@ -87,17 +101,7 @@ export const scheduleQueries = {
     input: z.void(),
     result: jobTotals,
     run: (_, call) =>
-      call.read(async ({ jobs }) => {
-        const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
-
-        for await (const [, job] of call.node.yielding(call.scope('jobs').list(jobs))) {
-          totals.jobs += 1
-          for (const state of jobState.options) {
-            if (isInState(state, job, call.node)) totals[state] += 1
-          }
-        }
-        return totals
-      }),
+      call.read(({ jobs }) => call.node.runPausable(countJobs(call.node, call.scope('jobs').list(jobs)))),
   }),
 }
 

@@ -102,7 +102,7 @@ export class ReadCall implements QueryCall {
   ): Promise<Page<Item>> {
     return this.read((state) => {
       const entries = listAfter(list(state), cursor, (row, key) => show(row, key, state))
-      return fillPage(this.node.yielding(entries), limit)
+      return this.node.runPausable(fillPage(entries, limit))
     })
   }
 
