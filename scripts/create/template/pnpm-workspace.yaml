@@ -3,4 +3,3 @@ allowBuilds:
   esbuild: false
   koffi: false
   msgpackr-extract: false
-  protobufjs: false

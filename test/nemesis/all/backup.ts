@@ -6,7 +6,7 @@ import { downloadBackup } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
 import { stateAtEnd } from '@quorate/core/internal/tools'
 import { openBackup, writeBackup } from '@quorate/storage'
-import { readKey } from '@quorate/store/internal'
+import { readKey, unpackValue } from '@quorate/store/internal'
 import type { Services } from 'quorate'
 import type { KeyValue, StoreResponse } from '../store/model.ts'
 
@@ -35,7 +35,7 @@ export async function readBackup(file: string): Promise<StoreResponse> {
     if (entry === undefined) continue
 
     const { createRevision, modRevision, version } = entry
-    const value = Number(Buffer.from(entry.value).toString())
+    const value = Number(Buffer.from(unpackValue(entry.value)).toString())
     keys.push({ key, value, createRevision, modRevision, version })
   }
 

@@ -6,7 +6,7 @@
 import { Rejection } from '@quorate/core'
 import { RpcError, type StreamItem } from '@quorate/server/internal'
 import type { KeyValue, RangeQuery, RangeResult, Version } from '../machine/reads.ts'
-import { type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
+import { compareValues, type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
 import type { TransactionResult } from '../machine/transaction-results.ts'
 import { type Comparison, singleStep, type Transaction } from '../machine/transactions.ts'
 import { etcdError, toRpcError } from './errors.ts'
@@ -197,7 +197,7 @@ class ContenderQueues {
 
     const existing = (results[0] as RangeResult).keys[0] as KeyValue
     const contender = { key, lease, createRevision: existing.createRevision }
-    if (value !== null && Buffer.compare(existing.value, value) !== 0) await this.proclaim(contender, value)
+    if (value !== null && compareValues(existing.value, value) !== 0) await this.proclaim(contender, value)
     return { contender, revision }
   }
 

@@ -3,8 +3,8 @@
 
 import { RpcError } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
+import { type PackedValue, unpackValue } from '../machine/state.ts'
 import { etcdError } from './errors.ts'
-import { isDefault } from './messages.ts'
 
 /** Maximum nesting of messages. Real etcd transactions stay far below this. */
 const depthMax = 64
@@ -106,13 +106,22 @@ export function toJson(type: Type, message: object): object {
   return json
 }
 
+function isDefault(field: Field, value: unknown): boolean {
+  if (!value) return true
+
+  // Our responses may hold a 64-bit integer as a string.
+  if (field.long && value === '0') return true
+  return (value as ArrayLike<unknown>).length === 0
+}
+
 function formatValue(field: Field, value: unknown): unknown {
   const { resolvedType } = field
   if (resolvedType instanceof protobuf.Type) return toJson(resolvedType, value as object)
   if (resolvedType instanceof protobuf.Enum) return resolvedType.valuesById[value as number]
 
-  if (value instanceof Uint8Array) {
-    return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  if (field.type === 'bytes') {
+    const { buffer, byteOffset, length } = unpackValue(value as PackedValue)
+    return Buffer.from(buffer, byteOffset, length).toString('base64')
   }
   return is64Bits(field) ? `${value}` : value
 }

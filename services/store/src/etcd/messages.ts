@@ -2,7 +2,7 @@
 // which a service defines its methods.
 
 import type { RpcCall, RpcRule, StreamItem } from '@quorate/server/internal'
-import protobuf, { type Field, type Type } from 'protobufjs'
+import protobuf, { type Type } from 'protobufjs'
 import type { store } from '../machine/machine.ts'
 import type { Version } from '../machine/reads.ts'
 import { keyBytesMax } from '../machine/settings.ts'
@@ -62,7 +62,7 @@ export function formatKeyValue(
   options?: { readonly omitValue: boolean | undefined },
 ): object {
   return {
-    key: keyBytes(entry.key),
+    key: entry.key,
     create_revision: entry.createRevision,
     mod_revision: entry.modRevision,
     version: entry.version,
@@ -71,35 +71,22 @@ export function formatKeyValue(
   }
 }
 
-/** Returns whether a field has its default value, which neither gRPC nor the gateway sends. */
-export function isDefault(field: Field, value: unknown): boolean {
-  if (!value) return true
+/**
+ * In our responses, a bytes field can also be a Latin-1 string, as keys and short values are stored. This
+ * saves two buffers for each key of a range. protobufjs would read such a string as base64.
+ */
+class Latin1Writer extends protobuf.BufferWriter {
+  override bytes(value: Uint8Array | string): protobuf.Writer {
+    if (typeof value !== 'string') return super.bytes(value)
 
-  // Our responses may hold a 64-bit integer as a string.
-  if (field.long && value === '0') return true
-  return (value as ArrayLike<unknown>).length === 0
+    // ASCII is the same in UTF-8, which the writer copies without a buffer in between.
+    const isAscii = Buffer.byteLength(value) === value.length
+    return isAscii ? this.string(value) : super.bytes(keyBytes(value))
+  }
 }
 
-/**
- * Clears the default values of a response in place. protobufjs would otherwise send them, and Go clients
- * distinguish an empty byte string from a missing one.
- */
-export function clearDefaults(type: Type, message: object): object {
-  const fields = message as Record<string, unknown>
-
-  for (const field of type.fieldsArray) {
-    const { name, resolvedType, repeated } = field
-    const value = fields[name]
-    if (value === undefined || value === null) continue
-
-    if (isDefault(field, value)) {
-      fields[name] = undefined
-    } else if (resolvedType instanceof protobuf.Type) {
-      const children = (repeated ? value : [value]) as object[]
-      for (const child of children) clearDefaults(resolvedType, child)
-    }
-  }
-  return message
+export function encodeMessage(type: Type, message: object): Uint8Array {
+  return type.encode(message, new Latin1Writer()).finish()
 }
 
 /** The context that every etcd service receives. */

@@ -14,7 +14,7 @@ import { kvMethods } from './kv.ts'
 import { totalOperationsMax } from './kv-requests.ts'
 import { leaseMethods } from './leases.ts'
 import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
-import { clearDefaults, type Etcd, type Method, type Methods, raftTerm } from './messages.ts'
+import { type Etcd, encodeMessage, type Method, type Methods, raftTerm } from './messages.ts'
 import { readEtcdProtocol } from './protocol.ts'
 import { watchMethods } from './watch.ts'
 
@@ -106,7 +106,7 @@ function bindMethod(
     input,
     output,
     decode: (bytes) => decodeRequest(node, input, bytes) as never,
-    encode: (response) => output.encode(clearDefaults(output, response)).finish(),
+    encode: (response) => encodeMessage(output, response),
   }
 
   const staysOpen = 'stream' in method || method.waits
@@ -124,16 +124,18 @@ function decodeRequest(node: StoreNode, type: Type, bytes: Uint8Array): unknown 
   return type.decode(createLimitedReader(bytes, varintsMax))
 }
 
-/** Returns a reader that throws after `varintsMax` tags and lengths, which protobufjs reads with `uint32`. */
+/** Returns a reader that throws after `varintsMax` tags and lengths, which protobufjs reads with `tag` and `size`. */
 function createLimitedReader(bytes: Uint8Array, varintsMax: number): protobuf.Reader {
   const reader = protobuf.Reader.create(bytes)
-  const readUint32 = reader.uint32.bind(reader)
   let varintsLeft = varintsMax
 
-  reader.uint32 = () => {
-    if (varintsLeft === 0) throw etcdError('tooManyOperations')
-    varintsLeft -= 1
-    return readUint32()
+  for (const method of ['tag', 'size'] as const) {
+    const read = reader[method].bind(reader)
+    reader[method] = () => {
+      if (varintsLeft === 0) throw etcdError('tooManyOperations')
+      varintsLeft -= 1
+      return read()
+    }
   }
   return reader
 }

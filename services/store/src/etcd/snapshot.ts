@@ -10,7 +10,7 @@ import protobuf from 'protobufjs'
 import { toVersion } from '../machine/reads.ts'
 import { revisionAt, type StoreState } from '../machine/state.ts'
 import { type Entry, encodeBolt } from './bolt.ts'
-import { clearDefaults, formatKeyValue } from './messages.ts'
+import { encodeMessage, formatKeyValue } from './messages.ts'
 import { readEtcdProtocol } from './protocol.ts'
 
 /** Size of the chunks in which the file is sent. By default, clients accept messages of up to 4 MiB. */
@@ -72,8 +72,8 @@ function* listKeys(state: StoreState): Iterable<Entry | undefined> {
   for (const [position, change] of state.changes) {
     const isCurrent = state.keys.get(change.key) === position
     if (isCurrent) {
-      const message = clearDefaults(type, formatKeyValue(toVersion(change, position)))
-      yield [encodeRevision(revisionAt(position), changeIndex), type.encode(message).finish()]
+      const message = formatKeyValue(toVersion(change, position))
+      yield [encodeRevision(revisionAt(position), changeIndex), encodeMessage(type, message)]
     }
 
     changeIndex += 1

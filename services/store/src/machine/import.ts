@@ -27,11 +27,12 @@ export interface ImportInput {
   /** Every lease restarts with its full TTL. */
   readonly leases: readonly Pick<Lease, 'id' | 'ttlMs'>[]
 
-  readonly keys: readonly Pick<
-    KeyValue,
-    'key' | 'value' | 'createRevision' | 'modRevision' | 'version' | 'lease'
-  >[]
+  readonly keys: readonly ImportedKey[]
   readonly caller: Caller
+}
+
+interface ImportedKey extends Pick<KeyValue, 'key' | 'createRevision' | 'modRevision' | 'version' | 'lease'> {
+  readonly value: Uint8Array
 }
 
 /**

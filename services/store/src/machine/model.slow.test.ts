@@ -8,7 +8,15 @@ import { store } from './machine.ts'
 import { estimateLeaseBytes } from './quotas.ts'
 import { ReadBudget } from './read-budget.ts'
 import { type KeyValue, type Pausable, type RangeQuery, readRange } from './reads.ts'
-import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
+import {
+  contains,
+  type KeyRange,
+  oneKey,
+  positionAt,
+  type StoreState,
+  unpackValue,
+  withPrefix,
+} from './state.ts'
 import { type OperationResult, readResult } from './transaction-results.ts'
 import type { Transaction, TransactionStep } from './transactions.ts'
 
@@ -34,7 +42,7 @@ const toEntry = ({ key, value, createRevision, modRevision, version, lease }: Ke
   modRevision,
   version,
   lease,
-  value: value[0] as number,
+  value: unpackValue(value)[0] as number,
 })
 
 function summarizeResult(result: OperationResult): unknown {

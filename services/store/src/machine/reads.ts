@@ -7,17 +7,18 @@
 import { sizeOfChange } from './changes.ts'
 import { type ReadBudget, rowsPerPause } from './read-budget.ts'
 import {
+  compareValues,
   contains,
   type Key,
   type KeyRange,
   type KeyWrite,
+  type PackedValue,
   type Position,
   positionAt,
   reject,
   revisionAt,
   type StoreState,
   toBounds,
-  unpackValue,
 } from './state.ts'
 
 /** A computation that yields wherever its caller may pause it, and finally returns its result. */
@@ -32,15 +33,14 @@ const sortedKeysMax = 100_000
 /** A sort with a limit collects this fraction of surplus keys before it trims them. */
 const sortSurplusFraction = 1 / 4
 
-/** A change with its revision and its unpacked value. */
+/** A change with its revision. */
 export interface Version extends KeyWrite {
-  readonly value: Uint8Array | null
   readonly modRevision: number
 }
 
 /** A key that exists, as of some revision. */
 export interface KeyValue extends Version {
-  readonly value: Uint8Array
+  readonly value: PackedValue
 }
 
 export const exists = (version: Version | undefined): version is KeyValue =>
@@ -48,8 +48,7 @@ export const exists = (version: Version | undefined): version is KeyValue =>
 
 export function toVersion(change: KeyWrite, position: Position): Version {
   // The fields are copied one by one, because V8 is many times slower at a spread followed by extra fields.
-  const { key, createRevision, version, lease, previous, timeMs, by } = change
-  const value = unpackValue(change.value)
+  const { key, value, createRevision, version, lease, previous, timeMs, by } = change
   return {
     key,
     value,
@@ -297,7 +296,7 @@ function* sortEntries(
 
     const comparedBytes = Math.min(a.value.length, b.value.length)
     budget.chargeRows(Math.floor(comparedBytes / comparedBytesPerRow))
-    return sign * Buffer.compare(a.value, b.value)
+    return sign * compareValues(a.value, b.value)
   }
 
   const trimThreshold = limit + Math.max(limit * sortSurplusFraction, rowsPerPause)

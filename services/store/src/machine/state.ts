@@ -100,8 +100,11 @@ export function isValue(value: unknown): value is Value {
   return value.length <= shortValueBytesMax && !nonAsciiCharacter.test(value)
 }
 
+/** A value as it is stored: a Latin-1 string like a `Key` if it is short, and otherwise a byte array. */
+export type PackedValue = Uint8Array | string
+
 /** Converts a short value to a Latin-1 string, which saves about 350 bytes compared with a byte array. */
-export const packValue = (value: Value): Uint8Array | string =>
+export const packValue = (value: Value): PackedValue =>
   typeof value !== 'string' && value.length <= shortValueBytesMax ? encodeKey(value) : value
 
 /** Returns the cheapest form in which a command can carry these bytes. */
@@ -114,12 +117,19 @@ export function toValue(bytes: Uint8Array): Value {
 export const unpackValue = <Other>(value: string | Other): Uint8Array | Other =>
   typeof value === 'string' ? keyBytes(value) : value
 
+/** Orders two values by their bytes. */
+export function compareValues(a: PackedValue, b: PackedValue): number {
+  if (typeof a !== 'string' || typeof b !== 'string') return Buffer.compare(unpackValue(a), unpackValue(b))
+  if (a === b) return 0
+  return a < b ? -1 : 1
+}
+
 /** A stored change: either a put or a deletion. */
 export interface KeyWrite {
   readonly key: Key
 
-  /** The result of `packValue`; `null` for a deletion. */
-  readonly value: Uint8Array | string | null
+  /** `null` for a deletion. */
+  readonly value: PackedValue | null
 
   /** Revision at which the key was created; 0 for a deletion. */
   readonly createRevision: number

@@ -15,6 +15,7 @@ import { type RangeQuery, readVersion, type Version } from './reads.ts'
 import { touchedBytesMax } from './settings.ts'
 import {
   type Caller,
+  compareValues,
   isOneKey,
   type Key,
   type KeyRange,
@@ -200,7 +201,7 @@ function holdsForKey(version: Pick<Version, Comparison['field']>, { field, is, t
   if (field !== 'value') return compare(version[field] ?? 0n, is, than)
 
   if (version.value === null) return false
-  return compare(Buffer.compare(version.value, than), is, 0)
+  return compare(compareValues(version.value, than), is, 0)
 }
 
 function compare(left: number | bigint, operator: Comparison['is'], right: number | bigint): boolean {

@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent, KeyName } from '@quorate/client'
-import { encodeKey, type Key, keyBytes } from '../machine/state.ts'
+import { encodeKey, type Key, keyBytes, type PackedValue, unpackValue } from '../machine/state.ts'
 
 export interface DecodedContent {
   readonly key: Key
@@ -26,10 +26,13 @@ export function showName(key: Key): KeyName {
 }
 
 /** Returns the JSON fields for a value. */
-export function showValue(value: Uint8Array): Pick<KeyContent, 'value' | 'encoding'> {
-  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
-  if (isUtf8(bytes)) return { value: bytes.toString() }
-  return { value: bytes.toString('base64'), encoding: 'base64' }
+export function showValue(value: PackedValue): Pick<KeyContent, 'value' | 'encoding'> {
+  if (typeof value === 'string' && !nonAsciiByte.test(value)) return { value }
+
+  const bytes = unpackValue(value)
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (isUtf8(buffer)) return { value: buffer.toString() }
+  return { value: buffer.toString('base64'), encoding: 'base64' }
 }
 
 /** The inverse of `showName` and `showValue`. */

@@ -12,6 +12,7 @@ import {
   type Position,
   type StoreState,
   toBounds,
+  unpackValue,
   withPrefix,
 } from '../machine/state.ts'
 import { cursorToKey, keyToCursor, showName, showValue } from './encoding.ts'
@@ -84,7 +85,12 @@ function describeFolder(state: StoreState, scope: KeyScope, folder: Key): Folder
 
 function describeKey(state: StoreState, position: Position): FolderItem {
   const { key, value, modRevision: revision } = readVersion(state, position) as KeyValue
-  return { type: 'key', ...showName(key), revision, preview: showValue(truncateForPreview(value)) }
+  return {
+    type: 'key',
+    ...showName(key),
+    revision,
+    preview: showValue(truncateForPreview(unpackValue(value))),
+  }
 }
 
 /** Cuts at a character boundary, because text that ends in the middle of a character would look binary. */
