@@ -7,6 +7,8 @@
 // - Typed JSON, for `connect`, wraps the plain form in an object with a tag, such as `{ "$bigint": "5" }`.
 //   Unlike similar formats it has no references, which would let a small request expand into a huge value.
 
+import { fromBase64, toBase64 } from '@exodus/bytes/base64.js'
+
 /**
  * Converts between values and parsed JSON, leaving `JSON.stringify` and `JSON.parse` to the caller. Objects
  * that need no conversion are shared between the argument and the result.
@@ -78,7 +80,7 @@ function encodeObject(value: object, wrap: Wrap, path: unknown[]): unknown {
 
   const type = getBuiltinType(value)
   if (type === 'Date') return wrap('date', (value as Date).toJSON())
-  if (type === 'Uint8Array') return wrap('bytes', toBase64(value as Uint8Array))
+  if (type === 'Uint8Array') return wrap('bytes', formatBase64(value as Uint8Array))
   if (type === 'Set') return wrap('set', Array.from(value as Set<unknown>, encodeChild))
   if (type === 'Map') {
     const encodePair = (pair: unknown[], index: number) => pair.map((child) => encodeChild(child, index))
@@ -185,7 +187,6 @@ const isoDatePattern = /^([+-]\d\d)?\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z
 const bigintPattern = /^-?\d{1,10000}$/
 
 const specialNumberPattern = /^(NaN|-?Infinity|-0)$/
-const base64Pattern = /^[A-Za-z\d+/]*={0,2}$/
 
 /** Restores a value of a kind such as `date` from its plain form. Returns `undefined` if that is invalid. */
 export function fromPlainForm(kind: string, form: unknown): unknown {
@@ -206,7 +207,7 @@ function fromStringForm(kind: string, form: string): unknown {
   if (kind === 'number' && specialNumberPattern.test(form)) return Number(form)
   if (kind === 'bigint' && bigintPattern.test(form)) return BigInt(form)
   if (kind === 'date' && isoDatePattern.test(form)) return parseDate(form)
-  if (kind === 'bytes' && form.length % 4 === 0 && base64Pattern.test(form)) return fromBase64(form)
+  if (kind === 'bytes') return parseBytes(form)
   return undefined
 }
 
@@ -220,21 +221,16 @@ function parseDate(text: string): Date | undefined {
   return dayExists ? date : undefined
 }
 
-export function fromBase64(base64: string): Uint8Array {
-  const binary = atob(base64)
-  const bytes = new Uint8Array(binary.length)
-
-  for (let index = 0; index < binary.length; index++) bytes[index] = binary.charCodeAt(index)
-  return bytes
+function parseBytes(base64: string): Uint8Array | undefined {
+  try {
+    return fromBase64(base64, { padding: true })
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
 }
 
-/** Bytes are converted in chunks, because a function accepts only a limited number of arguments. */
-const chunkBytes = 8192
-
-export function toBase64(bytes: Uint8Array): string {
-  let binary = ''
-  for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
-    binary += String.fromCharCode(...bytes.subarray(offset, offset + chunkBytes))
-  }
-  return btoa(binary)
+/** Accepts bytes from any realm, for which it creates a view in this one. */
+export function formatBase64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
+  return toBase64(new Uint8Array(buffer, byteOffset, byteLength))
 }

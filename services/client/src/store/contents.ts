@@ -1,7 +1,8 @@
 // The store's keys and values are bytes. Its API sends them as strings if they are valid UTF-8, and as Base64
 // otherwise.
 
-import { fromBase64, toBase64 } from '../base/values.ts'
+import { fromBase64 } from '@exodus/bytes/base64.js'
+import { formatBase64 } from '../base/values.ts'
 import type { KeyContent } from '../types.ts'
 
 /** Identifies a key. `keyBase64` is present if the key is not valid UTF-8. */
@@ -9,7 +10,7 @@ export type KeyName = Pick<KeyContent, 'key' | 'keyBase64'>
 
 /** Encodes a value for the API. This is the inverse of `decodeValue`. */
 export function encodeValue(value: string | Uint8Array): Pick<KeyContent, 'value' | 'encoding'> {
-  if (ArrayBuffer.isView(value)) return { value: toBase64(value), encoding: 'base64' }
+  if (ArrayBuffer.isView(value)) return { value: formatBase64(value), encoding: 'base64' }
   return { value }
 }
 
