@@ -1,4 +1,4 @@
-// The service for exactly-once.long.test.ts. Each result says how many times its call was applied (`times`),
+// The service for exactly-once.slow.test.ts. Each result says how many times its call was applied (`times`),
 // and its position among all calls (`place`).
 
 import { defineMachine, Table } from '@quorate/core'

@@ -44,7 +44,7 @@ function findMarkedIds({ bytes }: Delivery): number[] {
   return [...text.matchAll(markedKey)].map(([, id]) => Number(id))
 }
 
-// Do not pack messages: replica-self-delivery.long.test.ts needs many messages that wait for a paused daemon.
+// Do not pack messages: replica-self-delivery.slow.test.ts needs many messages that wait for a paused daemon.
 await serveReplica(
   async () => ({ transport: withReporting(cpgTransport({ packBytesMax: 0 })) }),
   await importFaultyOpenReplica(),

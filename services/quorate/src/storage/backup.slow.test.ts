@@ -1,4 +1,4 @@
-// `quorate backup` of a running group. test/storage/backup.long.test.ts restores one on real daemons.
+// `quorate backup` of a running group. test/storage/backup.slow.test.ts restores one on real daemons.
 
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
