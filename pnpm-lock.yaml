@@ -117,6 +117,9 @@ importers:
       fastify-type-provider-zod:
         specifier: 7.0.0
         version: 7.0.0(@fastify/swagger@9.9.3(supports-color@10.2.2))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7)
+      find-my-way:
+        specifier: ^9.10.0
+        version: 9.10.1
       immer:
         specifier: 11.2.10
         version: 11.2.10
@@ -620,6 +623,9 @@ importers:
       fastify-type-provider-zod:
         specifier: 7.0.0
         version: 7.0.0(@fastify/swagger@9.9.3(supports-color@7.2.0))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7)
+      find-my-way:
+        specifier: ^9.10.0
+        version: 9.10.1
       leven:
         specifier: 4.1.0
         version: 4.1.0

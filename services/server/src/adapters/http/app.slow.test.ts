@@ -97,6 +97,20 @@ test('an unknown path returns 404, and a wrong method returns 405 with the allow
   is(rejected.headers.allow, 'POST, GET, HEAD')
 })
 
+test('a wrong method returns 405 before the token or the body is read, also if a wildcard has that method', async ({
+  group,
+}) => {
+  const headers = { authorization: 'Bearer wrong', 'content-type': 'application/json' }
+
+  // The CORS plugin adds the route `OPTIONS *`.
+  for (const method of ['PUT', 'OPTIONS'] as const) {
+    const response = await group.node(1).app.inject({ method, url: '/value?a=1', headers, payload: '{' })
+
+    is(response.statusCode, 405)
+    is(response.json().error.message, `/value does not accept ${method}, only POST, GET, HEAD`)
+  }
+})
+
 test('the response to an invalid URL is JSON and names the node', async ({ group }) => {
   const { statusCode, headers, payload } = await group.node(2).app.inject('/%ff')
   equal([statusCode, JSON.parse(payload).error.code, headers['quorate-node']], [400, 'bad-request', '2'])

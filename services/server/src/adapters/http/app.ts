@@ -13,7 +13,6 @@ import Fastify, {
 import { serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { type Admission, isAdmitted } from '../../access/admission.ts'
 import type { Dispatcher, DispatcherOptions } from '../../dispatch/dispatcher.ts'
-import { RequestError } from '../../errors.ts'
 import { Backpressure } from '../../overload/backpressure.ts'
 import { bodyBytesMax } from '../../overload/limits.ts'
 import type { Log } from '../../overload/log-limits.ts'
@@ -22,11 +21,12 @@ import { createRpcHost } from '../grpc/calls.ts'
 import { type GrpcOptions, GrpcServer } from '../grpc/grpc.ts'
 import { Endpoint, type EndpointOptions } from '../tls/endpoint.ts'
 import { addWebSocketRoute } from '../websocket/route.ts'
-import { allow, auditRoutes, authenticate, checkEncrypted, enforcePrefixes } from './access.ts'
+import { auditRoutes, authenticate, checkEncrypted, enforcePrefixes } from './access.ts'
 import { boundClients } from './bound-clients.ts'
 import { appendJsonNewlines, handleFailures, handleUnparsable, jsonLine } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { addHandWrittenRoutes } from './hand-written.ts'
+import { rejectOtherMethods } from './methods.ts'
 import { measureRequests } from './metrics.ts'
 import { addDocumentRoutes, describeRoutes } from './openapi.ts'
 import { addOperationRoutes } from './operations.ts'
@@ -77,6 +77,9 @@ export interface AccessOptions extends EndpointOptions {
   readonly showsBugs?: boolean | undefined
 }
 
+/** The schemas limit path parameters, so the router must not. No URL is longer than `maxHeaderSize`. */
+const routerOptions = { maxParamLength: maxHeaderSize }
+
 /** Creates a node's application without listening. When it closes, it first responds to waiting requests. */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
   const { admission, audit, memory, failures, scheduler, status, title, log } = options
@@ -101,6 +104,7 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
   const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.playgroundUrl ?? []) }
   requireEncryption(app, endpoint)
   await allowOwnPages(app, names)
+  rejectOtherMethods(app, routerOptions)
   authenticate(app, admission, names)
   enforcePrefixes(app)
   auditRoutes(app, audit)
@@ -123,7 +127,6 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
 
   const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)
-  const methodsByUrl = trackRouteMethods(app)
 
   const serve = async (dispatcher: Dispatcher): Promise<void> => {
     await app.register(async (scope: Routes) => addOperationRoutes(scope, dispatcher))
@@ -135,8 +138,6 @@ export async function openApp(node: ServiceNode, options: AppOptions): Promise<H
     const rpc = createRpcHost(options)
     await addHandWrittenRoutes(app, dispatcher, { ...options, rpc })
     if (rpc.served !== null) serveGrpc(app, node, { ...shared, rpc, log: requestLog })
-
-    rejectOtherMethods(app, methodsByUrl)
 
     // `onClose` hooks run in reverse order, so the routes close only after their last connection.
     app.addHook('onClose', () => port.close())
@@ -195,8 +196,7 @@ function createFastify(nodeid: number, log: Log | null): FastifyInstance {
         .type('application/json')
         .send(jsonLine({ error: { code: 'bad-request', message } })),
     clientErrorHandler: (error: ConnectionError, socket: Socket) => handleUnparsable(error, socket, nodeid),
-    // The schemas limit path parameters, so the router must not. No URL is longer than `maxHeaderSize`.
-    routerOptions: { maxParamLength: maxHeaderSize },
+    routerOptions,
   })
 }
 
@@ -235,35 +235,4 @@ function markStale(app: FastifyInstance): void {
     if (query.stale === true) reply.header('quorate-stale', 'true')
     done()
   })
-}
-
-/** Returns a live map of the HTTP methods that each URL supports. Call this before adding routes. */
-function trackRouteMethods(app: FastifyInstance): ReadonlyMap<string, string[]> {
-  const methodsByUrl = new Map<string, string[]>()
-
-  app.addHook('onRoute', ({ url, method }) => {
-    const methods = methodsByUrl.get(url) ?? []
-    methodsByUrl.set(url, methods.concat(method))
-  })
-  return methodsByUrl
-}
-
-/** Responds with 405 to the methods that a URL does not support. Call this after adding all other routes. */
-function rejectOtherMethods(app: FastifyInstance, methodsByUrl: ReadonlyMap<string, string[]>): void {
-  // Iterate over a copy, because adding a route updates the map.
-  for (const [url, methods] of [...methodsByUrl]) {
-    app.route({
-      url,
-      method: app.supportedMethods.filter((method) => !methods.includes(method)),
-      schema: { hide: true },
-      ...allow(null),
-      onRequest: async ({ method }) => {
-        const allowed = methods.join(', ')
-        throw new RequestError(405, 'no-such-method', `${url} does not accept ${method}, only ${allowed}`, {
-          headers: { allow: allowed },
-        })
-      },
-      handler: () => undefined,
-    })
-  }
 }
