@@ -19,7 +19,7 @@ export interface HandleOptions {
   /** Whether to dispatch events as they arrive. If false, you must call `dispatch`. Default: true. */
   readonly autoDispatch?: boolean
 
-  /** Whether to wait for events on the event loop or a thread. Default: the loop, if koffi supports it. */
+  /** Whether to wait for events on the event loop or a thread. Default: the loop, except in a worker. */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
 

@@ -1,6 +1,6 @@
 // Watches a file descriptor that belongs to a C library, which Node.js has no API for. There are two
 // implementations: `LoopWatch` adds the descriptor to the event loop through koffi, our FFI library, and
-// `ThreadWatch` falls back on calling poll(2) in libuv's thread pool.
+// `ThreadWatch`, which also works in a worker thread, calls poll(2) in libuv's thread pool.
 
 import { fstatSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
@@ -39,11 +39,7 @@ const pollTimeoutMs = 200
  * @param waitOn the preferred implementation. Worker threads always use `thread`.
  * @throws {Error} `EBADF` if `fd` is not open
  */
-export function watchReadable(
-  fd: number,
-  onReadable: () => void,
-  waitOn: 'loop' | 'thread' = defaultWaitMode(),
-): Watch {
+export function watchReadable(fd: number, onReadable: () => void, waitOn: 'loop' | 'thread' = 'loop'): Watch {
   checkOpen(fd)
 
   // In a worker, koffi's watch could outlive the thread and crash the process by calling code that is gone.
@@ -60,11 +56,6 @@ export function createWritableCheck(fd: number): () => boolean {
     const readyCount = libc.native('poll')(pollfd, 1, 0)
     return readyCount > 0
   }
-}
-
-function defaultWaitMode(): 'loop' | 'thread' {
-  const supportsLoop = typeof loadKoffi().node?.poll === 'function'
-  return supportsLoop ? 'loop' : 'thread'
 }
 
 /** Throws if `fd` is not open, in which case libuv would abort the whole process. */

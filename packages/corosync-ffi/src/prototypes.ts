@@ -1,6 +1,9 @@
 // Parses C prototypes into the types that koffi, our FFI library, needs for a call. This lets libraries.ts
 // quote Corosync's headers verbatim. It is not a general C parser: it knows only the types that we use, and
 // treats every pointer as `void *`.
+//
+// koffi's own parser accepts neither `struct` nor an array parameter. It also needs Corosync's types under
+// global names, which a second copy of this package could not declare again.
 
 /** The signature of a C function or callback. Each type is a koffi type name or a key of `structLayouts`. */
 export interface Prototype {

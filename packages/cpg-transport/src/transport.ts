@@ -34,7 +34,7 @@ export interface CpgTransportOptions {
    */
   readonly directPort?: number | undefined
 
-  /** Whether to wait for events on the event loop or a thread. Default: the loop, if koffi supports it. */
+  /** Whether to wait for events on the event loop or a thread. Default: the loop, except in a worker. */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
 
