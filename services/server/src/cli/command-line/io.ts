@@ -1,9 +1,9 @@
 // Connects CLI commands to the process's standard streams and signals.
 
 import { once } from 'node:events'
-import { createInterface } from 'node:readline'
 import { addAbortSignal, type Writable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { isatty } from 'node:tty'
 import { exitCodeForSignal, exitCodes } from './exit-codes.ts'
 import { consumeIgnoredSignals } from './ignored-signals.ts'
 import { closedPipeCode, openStdout, plain, print } from './text.ts'
@@ -51,6 +51,8 @@ export interface Io {
 export const sameSignalMs = 500
 
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
+
+const stdinFd = 0
 
 /** Moves a terminal's cursor to the start of the line and erases the line. */
 const clearLine = '\r\x1b[K'
@@ -120,7 +122,7 @@ function abortOnSignals(stop: AbortController, ignoredSignals: readonly NodeJS.S
 }
 
 function createIo(stdout: Writable, signal: AbortSignal): Io {
-  const { stdin, stderr } = process
+  const { stderr } = process
 
   return {
     out: (line) => writeWithBackpressure(stdout, `${line}\n`, signal),
@@ -129,7 +131,8 @@ function createIo(stdout: Writable, signal: AbortSignal): Io {
     ask: (question) => promptUser(question, signal),
     problem: (line) => print(stderr, `${line}\n`),
     progress: stderr.isTTY ? (text) => stderr.write(`${clearLine}${plain(text)}`) : undefined,
-    isStdinTerminal: stdin.isTTY === true,
+    // `process.stdin` would create a stream, which most commands never need.
+    isStdinTerminal: isatty(stdinFd),
     ignoredSignals: consumeIgnoredSignals(),
     signal,
   }
@@ -157,6 +160,8 @@ async function readStdin(signal: AbortSignal): Promise<Uint8Array> {
 }
 
 async function promptUser(question: string, signal: AbortSignal): Promise<string> {
+  // Few commands ask anything, so the others should not pay for this module.
+  const { createInterface } = await import('node:readline')
   process.stderr.write(question)
 
   const lines = createInterface({ input: process.stdin, signal })
