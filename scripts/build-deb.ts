@@ -16,7 +16,7 @@ import { lockFile } from '@quorate/test-support/lock-file'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
-import { build } from 'vite'
+import { bundleCli } from './deb/bundle.ts'
 import { createManPages } from './docs/man-pages.ts'
 
 const cliFolder = join(root, 'services/quorate')
@@ -50,44 +50,33 @@ export async function buildDeb(folder: string): Promise<string> {
   return join(folder, name)
 }
 
-/** Fills a folder with debian/, the package's Node.js in debian/node, and the CLI bundle in build/quorate. */
-export async function buildProgram(source: string): Promise<void> {
-  await installNode(source)
+/**
+ * Fills a folder with debian/, the package's Node.js in debian/node, and the CLI bundle in build/quorate.
+ * Returns the path of that Node.js.
+ */
+export async function buildProgram(source: string): Promise<string> {
+  const node = await installNode(source)
 
   // Other builds in this clone write and read the same web page.
   await using _ = await lockFile(join(root, 'node_modules/.page.lock'))
-  await bundle(join(source, 'build/quorate'))
+  await bundle(join(source, 'build/quorate'), node)
+  return node
 }
 
-/** Fills a folder with a copy of debian/, and installs the package's Node.js in debian/node. */
-export async function installNode(source: string): Promise<void> {
+/** Copies debian/ into a folder, installs the package's Node.js there, and returns the binary's path. */
+async function installNode(source: string): Promise<string> {
   cpSync(join(root, 'debian'), join(source, 'debian'), { recursive: true })
   await run('npm', ['ci', '--no-audit', '--no-fund', '--prefix', 'debian/node'], source)
+  return join(source, `debian/node/node_modules/node-linux-${process.arch}/bin/node`)
 }
 
 /**
- * Bundles the CLI and its dependencies into a few files in `folder`, which halves its startup time because
- * Node.js no longer has to load a thousand modules. koffi stays a package, so that its native code needs no
+ * Writes the CLI and its dependencies into `folder`. koffi stays a package, so that its native code needs no
  * temporary file.
  */
-async function bundle(folder: string): Promise<void> {
+async function bundle(folder: string, node: string): Promise<void> {
   await run(tool('vite'), ['build', 'services/page'])
-
-  await build({
-    root: cliFolder,
-    logLevel: 'warn',
-    plugins: [{ name: 'built-in modules', renderChunk: replaceBuiltinImports }],
-    ssr: { noExternal: true, resolve: { mainFields: ['main'], conditions: ['@quorate/source', 'node'] } },
-    build: {
-      ssr: 'src/main.ts',
-      outDir: join(folder, 'dist'),
-      emptyOutDir: true,
-      target: 'node24',
-      license: { fileName: 'licenses.md' },
-      // Leave out tsx: the package has its own Node.js, and only older versions need tsx.
-      rolldownOptions: { external: ['tsx/esm/api'], output: { chunkFileNames: '[name].js' } },
-    },
-  })
+  await bundleCli(join(folder, 'dist'), node)
 
   // The bundler sees the web page only as a string, and so misses the licences of its libraries.
   copyFileSync(join(root, 'services/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
@@ -98,19 +87,6 @@ async function bundle(folder: string): Promise<void> {
     recursive: true,
     dereference: true,
     filter: (path) => !unneededKoffiFiles.test(path),
-  })
-}
-
-/**
- * Replaces `import` by `process.getBuiltinModule`. An `import` reads all exports of a built-in module, and so
- * loads the parts that Node.js would load only on demand. That is a sixth of the time of a short command.
- */
-function replaceBuiltinImports(code: string): string {
-  const builtinImport = /^import (?:([\w$]+),? )?(\{[^}]*\} )?from ("node:[\w/]+");$/gm
-
-  return code.replaceAll(builtinImport, (_, defaultName, namedImports, specifier) => {
-    const bindings = [defaultName, namedImports?.replaceAll(' as ', ': ')].filter(Boolean)
-    return bindings.map((binding) => `const ${binding} = process.getBuiltinModule(${specifier});`).join(' ')
   })
 }
 
