@@ -19,8 +19,8 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('exactly once')
 const folder = temporaryFolder('exactly-once')
-const clientCount = 10
-const callsPerClient = 500
+const clientCount = 20
+const callsPerClient = 30
 const callCount = clientCount * callsPerClient
 
 const socketPathFor = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
@@ -153,7 +153,9 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
   const open = (index: number) =>
     connect<typeof service>([...urls.slice(index % 3), ...urls.slice(0, index % 3)])
   const clients = Array.from({ length: clientCount }, (_, index) => open(index))
-  const watcher = open(0)
+
+  // The second watcher stays on node 2, so that streams of HTTP are cut in every run.
+  const watchers = [open(0), connect<typeof service>(urls.slice(1, 2))]
   const direct = connect<typeof service>(
     cluster.nodes.map((node) => `unix:${socketPathFor(node)}`),
     { deadlineMs: Number.POSITIVE_INFINITY },
@@ -178,8 +180,8 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
       kills[0] = start(node)
     }
 
-    const [copy] = await Promise.all([
-      watch(watcher, () => startsOver++),
+    const [copies] = await Promise.all([
+      Promise.all(watchers.map((watcher) => watch(watcher, () => startsOver++))),
       crashAndRestart(cluster.node(1)),
       ...clients.map(call),
     ])
@@ -192,18 +194,18 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     // Every call is in the table, and each was applied exactly once.
     equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
     equal(results, calls)
-    equal(copy, calls)
+    equal(copies, [calls, calls])
     is(startsOver, 0)
 
     // The run proves little unless each kind of fault occurred often.
     const faults = [stats.lost, ...Object.values(breaks)]
     ok(
       faults.reduce((sum, count) => sum + count) > callCount / 3 &&
-        Math.min(...faults) > 100 &&
+        Math.min(...faults) > callCount / 50 &&
         stats.streams > 10,
     )
   } finally {
-    await Promise.all([watcher, direct, ...clients].map((client) => client.close()))
+    await Promise.all([...watchers, direct, ...clients].map((client) => client.close()))
     for (const { close } of proxies) close()
     await Promise.all(kills.map((kill) => kill()))
   }
