@@ -13,6 +13,7 @@ import type { EntryRules } from '../run/entry-rules.ts'
 import { createGlobalTraps, type Trap } from './global-traps.ts'
 import { installModuleTraps } from './module-traps.ts'
 import { acceptSharedObjects } from './shared-objects.ts'
+import { withSubstitutes } from './substitutes.ts'
 
 /** Builds the error message for a forbidden call. `hint` says what a reducer should do instead. */
 type Explain = (call: string, hint: string) => string
@@ -51,7 +52,8 @@ export function runMachine<T>(guard: boolean, rules: EntryRules, run: () => T): 
   if (!wasInMachine) acceptSharedObjects()
 
   try {
-    return guard ? runGuarded(run) : run()
+    if (guard) return runGuarded(run)
+    return rules.substitutesGlobals ? withSubstitutes(null, run) : run()
   } finally {
     isMachineRunning = wasInMachine
     isIsolatingIndexes = wasIsolatingIndexes

@@ -1,8 +1,9 @@
 // Needs its own process: if a test fails, it leaves `Object` and its prototype modified.
 
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, throws } from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
+import { acceptSharedObjects, forbidSharedWrites } from './shared-objects.ts'
 import { resultsOf, startGroup, viewWithoutGuard } from './unguarded.test-support.ts'
 
 type Boards = Record<string, Record<string, unknown>>
@@ -97,6 +98,28 @@ test('under protocol 1, later commands still see the write, but the application 
 
   group.apply(viewWithoutGuard({ protocol: 2 }))
   equal(putTodo(), [undefined])
+})
+
+test('a write to any shared property is found, even after V8 has optimized the comparison', () => {
+  acceptSharedObjects()
+  for (let call = 0; call < 100_000; call++) forbidSharedWrites(() => {})
+
+  const { getOwnPropertyDescriptor, getOwnPropertyNames } = Object
+  for (const object of [Object.prototype, Function.prototype, Object, Object.prototype.valueOf]) {
+    const writableNames = getOwnPropertyNames(object).filter(
+      (name) => getOwnPropertyDescriptor(object, name)?.writable,
+    )
+
+    for (const name of [...writableNames, 'added']) {
+      const before = Reflect.get(object, name)
+      throws(
+        () => forbidSharedWrites(() => Reflect.set(object, name, 'from a client')),
+        /whole process/,
+        name,
+      )
+      is(Reflect.get(object, name), before)
+    }
+  }
 })
 
 test("the application's own additions stay, and fail no command", () => {

@@ -4,6 +4,7 @@
 // `Object.prototype`, and the board `constructor` is `Object`. No snapshot contains a write to them, and all
 // other code in the process sees it. We therefore compare these objects with a *baseline* after each call.
 
+import { compileFunction } from 'node:vm'
 import { QuorateError } from '../../errors.ts'
 
 // A call may have replaced the methods of `Object`.
@@ -44,14 +45,14 @@ const inheritedFunctions = getOwnPropertyNames(Object.prototype)
 const sharedObjects: readonly Properties[] = [Object.prototype, Function.prototype, ...inheritedFunctions]
 
 let baselines = sharedObjects.map(takeBaseline)
-let hasProtoAccessor = '__proto__' in Object.prototype
+let areUnchanged = compileComparison(baselines)
 
 /** Accepts what the application has changed since a machine last ran, for example by loading a polyfill. */
 export function acceptSharedObjects(): void {
   if (areUnchanged()) return
 
   baselines = sharedObjects.map(takeBaseline)
-  hasProtoAccessor = '__proto__' in Object.prototype
+  areUnchanged = compileComparison(baselines)
 }
 
 /**
@@ -164,16 +165,34 @@ function describe(object: object, name: string): Descriptor {
   return descriptor
 }
 
-/** This runs after every call of every machine, so it allocates nothing. */
-function areUnchanged(): boolean {
-  for (const { object, prototype, names, values, enumerableCount } of baselines) {
-    if (countEnumerable(object) !== enumerableCount || getPrototypeOf(object) !== prototype) return false
+/**
+ * Returns a function that says whether the shared objects still match their baselines.
+ *
+ * It runs after every call of every machine. A loop over the properties would cost more than a small command,
+ * because V8 has to look up each name. If every comparison has its own line, V8 treats the properties as
+ * constants, and discards its optimized code when one of them changes.
+ */
+function compileComparison(baselines: readonly Baseline[]): () => boolean {
+  const constants: unknown[] = []
+  const nameOf = (value: unknown): string => `constant${constants.push(value) - 1}`
 
-    for (let i = 0; i < names.length; i++) {
-      if (!isSame(object[names[i] as string], values[i])) return false
-    }
-  }
-  return '__proto__' in Object.prototype === hasProtoAccessor
+  const comparisons = baselines.flatMap(({ object, prototype, names, values, enumerableCount }) => {
+    const target = nameOf(object)
+    return [
+      `{ let count = 0; for (const name in ${target}) count += 1; if (count !== ${enumerableCount}) return false }`,
+      `if (getPrototypeOf(${target}) !== ${nameOf(prototype)}) return false`,
+      ...names.map(
+        (name, index) =>
+          `if (!isSame(${target}[${JSON.stringify(name)}], ${nameOf(values[index])})) return false`,
+      ),
+    ]
+  })
+  comparisons.push(`return '__proto__' in ${nameOf(Object.prototype)} === ${'__proto__' in Object.prototype}`)
+
+  const source = `
+    const [getPrototypeOf, isSame, ${constants.map((_, index) => `constant${index}`)}] = values
+    return () => { ${comparisons.join('\n')} }`
+  return compileFunction(source, ['values'])([getPrototypeOf, isSame, ...constants])
 }
 
 function countEnumerable(object: object): number {

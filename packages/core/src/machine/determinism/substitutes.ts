@@ -42,22 +42,29 @@ function random(): number {
   return call.generator.fraction()
 }
 
-/** Runs one call of the machine with the substitutes. `Reflect.set` leaves frozen globals alone. */
-export function withSubstitutes<T>(values: CallValues, run: () => T): T {
+/**
+ * Runs one call of the machine with the substitutes. Replacing the globals costs more than a small call, so
+ * code that makes many calls wraps all of them in this function too, with `null` for the values.
+ */
+export function withSubstitutes<T>(values: CallValues | null, run: () => T): T {
   // Read the originals every time, because a test may have replaced them with fakes.
   const outerNow = Date.now
   const outerRandom = Math.random
   const outerCall = call
 
-  call = { values, clockReads: 0, generator: null }
-  Reflect.set(Date, 'now', now)
-  Reflect.set(Math, 'random', random)
+  call = values === null ? null : { values, clockReads: 0, generator: null }
+  setGlobals(now, random)
 
   try {
     return run()
   } finally {
-    Reflect.set(Date, 'now', outerNow)
-    Reflect.set(Math, 'random', outerRandom)
+    setGlobals(outerNow, outerRandom)
     call = outerCall
   }
+}
+
+/** `Reflect.set` leaves frozen globals alone. */
+function setGlobals(newNow: () => number, newRandom: () => number): void {
+  if (Date.now !== newNow) Reflect.set(Date, 'now', newNow)
+  if (Math.random !== newRandom) Reflect.set(Math, 'random', newRandom)
 }
