@@ -122,11 +122,16 @@ export function readHeader(bytes: Uint8Array): Header | UnreadableReason {
   if (header.getUint32(offsets.checksum) !== computeChecksum(bytes)) return 'damaged'
   if (header.getUint8(offsets.version) !== formatVersion) return 'version'
 
-  const group = groupOrNone.decode(Number(header.getBigUint64(offsets.group)))
-  const incarnation = field.incarnation.decode(Number(header.getBigUint64(offsets.incarnation)))
+  const group = groupOrNone.decode(readUint64(header, offsets.group))
+  const incarnation = field.incarnation.decode(readUint64(header, offsets.incarnation))
   if (group === undefined || incarnation === undefined) return 'damaged'
 
   return { kind: header.getUint8(offsets.kind), group, incarnation }
+}
+
+/** Gives the same result as `Number(view.getBigUint64(offset))`, without allocating a bigint. */
+function readUint64(view: DataView, offset: number): number {
+  return view.getUint32(offset) * 2 ** 32 + view.getUint32(offset + 4)
 }
 
 function computeChecksum(bytes: Uint8Array): number {

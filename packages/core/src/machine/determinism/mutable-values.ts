@@ -164,7 +164,7 @@ export function undoDateWrites<T>(run: () => T): T {
 /** Runs a reducer. If it modifies any of the state's mutables, restores them and throws a `TypeError`. */
 export function forbidWrites<T>(scope: Scope, reducer: () => T): T {
   activeScope = scope
-  watchFrozenMutables(scope)
+  if (frozenMutables.size > 0) watchFrozenMutables(scope)
 
   try {
     return reducer()

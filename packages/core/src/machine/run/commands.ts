@@ -105,8 +105,10 @@ export function encodeVariants(name: string, variants: readonly InputVariant[]):
   }
 
   const bytes = encodeInput(name, () => encodeAll(values, lengthBytes))
-  const header = new DataView(bytes.buffer, bytes.byteOffset, lengthBytes)
-  header.setUint32(0, bytes.length - lengthBytes, true)
+
+  // The length is little-endian. A `DataView` for it would cost as much as encoding a small input.
+  const length = bytes.length - lengthBytes
+  for (let offset = 0; offset < lengthBytes; offset++) bytes[offset] = length >>> (8 * offset)
   return bytes
 }
 

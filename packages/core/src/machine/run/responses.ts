@@ -99,7 +99,11 @@ export function listOutcomes(
   { first, count }: Pick<CommandsBody, 'first' | 'count'>,
   failures: ReadonlyMap<number, MachineFailure>,
 ): CommandOutcome[] {
-  return Array.from({ length: count }, (_, index) => findOutcome(session, first + index, failures))
+  const outcomes: CommandOutcome[] = []
+  for (let number = first; number < first + count; number++) {
+    outcomes.push(findOutcome(session, number, failures))
+  }
+  return outcomes
 }
 
 function findOutcome(

@@ -362,7 +362,10 @@ export class Loop {
     }
 
     this.#listener.decoded?.(from, message)
-    this.input({ type, received: { from: { ...from, incarnation }, message } })
+
+    // Spreading `from` would be several times slower.
+    const sender = { nodeid: from.nodeid, pid: from.pid, incarnation }
+    this.input({ type, received: { from: sender, message } })
   }
 
   /** Counts a message that cannot be read, and reports its sender unless it was damaged on the way (R4.1). */
