@@ -7,7 +7,7 @@
 //
 // A watch that resumes from an old revision may face a long history of other keys. For each such change that
 // it scans, it also lets a lookahead (lookahead.ts) read one row, and it skips ahead once that search is complete.
-// Catching up therefore takes at most twice as many rows as the cheaper of the two methods.
+// Catching up therefore reads about twice as many rows as the cheaper of the two methods would.
 
 import type { ServiceNode } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
