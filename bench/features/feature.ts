@@ -22,7 +22,7 @@ export interface Feature {
   /** True if a call has to process all data, which then counts as its work rather than as unrelated. */
   readonly isAllDataWork?: boolean
 
-  /** Number of calls in flight. Default: 8. */
+  /** Number of calls in flight. Default: 32. */
   readonly callers?: number
 
   /** Maximum number of calls in a round, for calls that leave something behind until the cell is finished. */

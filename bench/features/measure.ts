@@ -7,6 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { repeatConcurrently } from '../support/callers.ts'
+import { eventuallyTrue } from '../support/eventually.ts'
 import { median, pluck } from '../support/results.ts'
 import type { Cell, Feature } from './feature.ts'
 import type { CellResult, Cost } from './matrix.ts'
@@ -27,7 +28,12 @@ interface Sites {
 }
 
 const growth = 10
-const defaultCallers = 8
+
+/** Enough to share the cost of a commit, which would otherwise hide that of the feature. */
+const defaultCallers = 32
+
+/** Servers count as idle if they use less than this share of a core during one interval. */
+const idle = { share: 0.1, intervalMs: 50 }
 
 /** A round has fewer calls if preparing them would take more than this multiple of `roundMs`. */
 const preparationFactorMax = 2
@@ -67,6 +73,7 @@ export async function measureFeature(feature: Feature, sites: Sites, effort: Eff
 async function measureInTurns(sizes: readonly Size[], effort: Effort, aftermathMs = 0): Promise<void> {
   for (const size of sizes) await size.warmUp(effort)
   await sleep(aftermathMs)
+  await Promise.all(sizes.map((size) => size.untilIdle()))
 
   // Waiting for an aftermath takes too long to repeat it.
   const rounds = aftermathMs > 0 ? 1 : effort.rounds
@@ -134,6 +141,15 @@ class Size {
       const calls = Math.min(callsMax, Math.round(factor * this.#callsPerRound))
       this.#callsPerRound = Math.max(this.#callers, calls)
     }
+  }
+
+  /** Waits for work that earlier calls have left behind, such as a snapshot of the unrelated data. */
+  async untilIdle(): Promise<void> {
+    await eventuallyTrue('the servers to become idle', async () => {
+      const startUs = this.#site.readServerCpuUs()
+      await sleep(idle.intervalMs)
+      return this.#site.readServerCpuUs() - startUs < idle.share * idle.intervalMs * 1000
+    })
   }
 
   async measure(aftermathMs: number): Promise<void> {

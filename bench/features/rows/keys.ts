@@ -190,6 +190,15 @@ export const keyFeatures: readonly Feature[] = [
     ),
   },
   {
+    name: 'keys.put-alone',
+    callers: 1,
+    grpc: cell(existingKey, rpc('KV/Put', toPut)),
+    cells: cells(
+      existingKey,
+      action('client', 'commands/store/put', ({ key, value }, { store }) => store.put(key, value)),
+    ),
+  },
+  {
     name: 'keys.put-text',
     work: 100_000,
     callers: 2,
