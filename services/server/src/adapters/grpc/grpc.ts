@@ -196,7 +196,7 @@ export class GrpcServer {
 
         return this.#runStep(exchange, 'encode', () => {
           // Encoding responses only to drop them would create hundreds of megabytes of garbage.
-          const lengthMin = countBufferBytes(response)
+          const lengthMin = countContentBytes(response)
           return mustWait(lengthMin) ? lengthMin : method.encode(response)
         })
       },
@@ -335,9 +335,12 @@ function countValues(value: unknown): number {
   return Object.values(value).reduce((sum: number, field) => sum + countValues(field), 1)
 }
 
-/** Returns the total length of the byte arrays in a message. */
-function countBufferBytes(value: unknown): number {
-  if (value instanceof Uint8Array) return value.length
+/** Returns the total length of the byte arrays and strings in a message. */
+function countContentBytes(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return value.length
   if (typeof value !== 'object' || value === null) return 0
-  return Object.values(value).reduce((sum: number, field) => sum + countBufferBytes(field), 0)
+
+  let bytes = 0
+  for (const field of Array.isArray(value) ? value : Object.values(value)) bytes += countContentBytes(field)
+  return bytes
 }
