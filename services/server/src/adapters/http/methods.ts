@@ -1,7 +1,7 @@
 // Responds with 405 to a method that a URL does not support.
 //
-// Fastify's router has one tree for each method, so it cannot tell a wrong method from an unknown URL. A route
-// for every unsupported method would solve that, but adding them takes a tenth of a node's start. We keep a
+// Fastify's router has one tree for each method, so it cannot tell a wrong method from an unknown URL. A
+// route for every unsupported method would solve that, but would slow down the start of a node. We keep a
 // second router instead, which has each URL only once.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
