@@ -11,9 +11,10 @@ export function copyReport<T>(report: T): T {
   const isPlainObject = typeof report === 'object' && report?.constructor === Object
   if (!isPlainObject) return report
 
-  const copy: Record<string, unknown> = {}
-  for (const [name, value] of Object.entries(report)) {
-    copy[name] = thrownProperties.has(name) ? value : copyReport(value)
+  const copy = { ...report } as Record<string, unknown>
+  for (const name in copy) {
+    const value = copy[name]
+    if (typeof value === 'object' && !thrownProperties.has(name)) copy[name] = copyReport(value)
   }
   return copy as T
 }
