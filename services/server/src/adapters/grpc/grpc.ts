@@ -196,7 +196,8 @@ export class GrpcServer {
 
         return this.#runStep(exchange, 'encode', () => {
           // Encoding responses only to drop them would create hundreds of megabytes of garbage.
-          const lengthMin = countContentBytes(response)
+          const mayHaveToWait = mustWait(Number.POSITIVE_INFINITY)
+          const lengthMin = mayHaveToWait ? countContentBytes(response) : 0
           return mustWait(lengthMin) ? lengthMin : method.encode(response)
         })
       },
