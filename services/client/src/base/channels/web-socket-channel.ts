@@ -54,20 +54,7 @@ function defer(task: () => void): void {
   schedule(task)
 }
 
-function countUtf8Bytes(text: string): number {
-  // Start with one byte per code unit, and add the extra bytes for everything beyond ASCII.
-  let bytes = text.length
-
-  for (let index = 0; index < text.length; index++) {
-    const codeUnit = text.charCodeAt(index)
-    if (codeUnit < 0x80) continue
-
-    const isSurrogate = codeUnit >= 0xd800 && codeUnit < 0xe000
-    const takesTwoBytes = codeUnit < 0x800 || isSurrogate
-    bytes += takesTwoBytes ? 1 : 2
-  }
-  return bytes
-}
+const utf8 = new TextEncoder()
 
 class OpenCall implements InFlightRequest {
   readonly channel: WebSocketChannel
@@ -306,7 +293,7 @@ export class WebSocketChannel implements Channel {
       const part = call.buffer
       call.buffer = ''
 
-      unacknowledgedBytes += countUtf8Bytes(part)
+      unacknowledgedBytes += utf8.encode(part).length
       if (unacknowledgedBytes >= acknowledgeAfterBytes) {
         this.#enqueue(formatMessage(['read', call.id, unacknowledgedBytes]))
         unacknowledgedBytes = 0
