@@ -95,9 +95,9 @@ export class Revision {
     // value and a tombstone until the next compaction.
     this.#ctx.allowGrowth()
 
-    const { keys, deleted } = this.#state
+    const { keys, deleted, changes } = this.#state
     const previous = keys.get(key) as Position
-    const { lease } = findKey(this.#state, key) as KeyWrite
+    const { lease } = changes.get(previous) as KeyWrite
 
     const position = this.#append({ key, value: null, createRevision: 0, version: 0, lease: null, previous })
     deleted.set(key, position)
