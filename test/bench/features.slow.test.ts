@@ -4,6 +4,7 @@
 import { DevGroup, type Service } from '@quorate/server'
 import type { Io } from '@quorate/server/internal/command-line'
 import { readEtcdProtocol } from '@quorate/store/internal'
+import protobuf from 'protobufjs'
 import { service as quorate } from 'quorate'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -53,12 +54,12 @@ test('each route for keys has a cell', async () => {
 
 test("each method of etcd's API has a cell, apart from those for administration", () => {
   const administration = ['Auth', 'Cluster', 'Maintenance']
-  const protocol = readEtcdProtocol().toJSON().nested ?? {}
+  const packages = readEtcdProtocol().nestedArray as protobuf.Namespace[]
 
-  const methods = Object.values(protocol)
-    .flatMap(({ nested = {} }: { nested?: object }) => Object.entries(nested))
-    .filter(([name]) => !administration.includes(name))
-    .flatMap(([name, { methods = {} }]) => Object.keys(methods).map((method) => `${name}/${method}`))
+  const methods = packages
+    .flatMap(({ nestedArray }) => nestedArray.filter((member) => member instanceof protobuf.Service))
+    .filter(({ name }) => !administration.includes(name))
+    .flatMap(({ name, methodsArray }) => methodsArray.map((method) => `${name}/${method.name}`))
   equal(listUncovered('grpc', methods), [])
 })
 
