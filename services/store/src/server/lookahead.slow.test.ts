@@ -132,4 +132,32 @@ for (const { seed, ownShare, bytesMax } of [
   })
 }
 
+test('a watch misses nothing if its replica starts over, and is behind for a while', () => {
+  const replay = (revisions: number): CountingStore['state'] => {
+    const store = new CountingStore()
+    for (let index = 0; index < revisions; index++) {
+      const isOwn = (index >= 3_000 && index < 3_010) || index >= 4_010
+      store.write(isOwn ? 'own/0' : 'other')
+    }
+    return store.state
+  }
+  const complete = replay(4_310)
+  let showState = (_: unknown): void => {}
+  const replica = { state: complete, subscribe: (_: unknown, listener: never) => (showState = listener) }
+  const watch = new Watches({ replica } as never).open({ ranges: [withPrefix('own/')], from: 2, wake() {} })
+
+  // The first batch leaves the search in the middle of the key's changes.
+  is(watch.next(), null)
+  let events = 0
+  for (const state of [replay(4_100), complete]) {
+    showState(state)
+    while (watch.progress === null) {
+      const update = watch.next()
+      if (update?.type === 'events') events += update.events.length
+    }
+  }
+
+  is(events, 310)
+})
+
 test.run()

@@ -29,6 +29,9 @@ export class Lookahead {
   /** The search covers the history up to this revision. */
   lastRevision: number
 
+  /** The search refers to changes up to this revision, so it cannot continue in an older state. */
+  seenRevision = 0
+
   readonly #ranges: readonly KeyRange[]
 
   /** The revisions found so far. They are sorted and distinct once the search is complete. */
@@ -51,8 +54,7 @@ export class Lookahead {
     const firstKey = this.#nextKey
     if (firstKey === null) return
 
-    // A replica that has started over can be behind the state in which the search began.
-    this.lastRevision = Math.min(this.lastRevision, state.revision)
+    this.seenRevision = state.revision
     let rowsLeft = this.#followChanges(state, from, rows)
 
     for (const [key, position] of this.#readKeys(state, firstKey)) {

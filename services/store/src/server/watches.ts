@@ -307,6 +307,9 @@ export class Watch {
   #findUnreadSpans(state: StoreState): Iterable<HistorySpan> {
     const from = this.#resumePosition ?? positionAt(this.#nextRevision)
 
+    // A replica that has started over can be behind the state in which the search began.
+    if (state.revision < (this.#lookahead?.seenRevision ?? 0)) this.#lookahead = null
+
     if (this.#lookaheadRows > 0) {
       this.#lookahead ??= new Lookahead(this.#options.ranges, state.revision)
       this.#lookahead.advance(state, from, this.#lookaheadRows)
