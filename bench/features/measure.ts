@@ -3,7 +3,7 @@
 // A *round* prepares some calls, and then makes them and records the CPU time of the processes involved,
 // including their garbage collectors and compilers. Each size of a cell first warms up, which also finds the
 // number of calls that fill a round. The sizes then take turns, so that a busy host slows down all alike, and
-// the result of each is the median of its rounds.
+// the result of each is the median of its rounds. That leaves out rare work, such as snapshots.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { repeatConcurrently } from '../support/callers.ts'
