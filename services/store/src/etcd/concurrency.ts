@@ -14,6 +14,7 @@ import {
   type Bytes,
   type Etcd,
   type EtcdCall,
+  formatId,
   formatKeyValue,
   type Int64,
   type Methods,
@@ -95,7 +96,7 @@ export const electionMethods = (etcd: Etcd): Methods => ({
         name: toBytes(request.name),
         key: keyBytes(contender.key),
         rev: contender.createRevision,
-        lease: `${contender.lease}`,
+        lease: formatId(contender.lease),
       }
       return { header: etcd.header(revision), leader }
     },

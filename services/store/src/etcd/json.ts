@@ -97,7 +97,7 @@ export function toJson(type: Type, message: object): object {
   const json: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const value = Reflect.get(message, field.name)
-    if (isDefault(field, value)) continue
+    if (isDefault(value)) continue
 
     json[field.name] = field.repeated
       ? value.map((item: unknown) => formatValue(field, item))
@@ -106,12 +106,8 @@ export function toJson(type: Type, message: object): object {
   return json
 }
 
-function isDefault(field: Field, value: unknown): boolean {
-  if (!value) return true
-
-  // Our responses may hold a 64-bit integer as a string.
-  if (field.long && value === '0') return true
-  return (value as ArrayLike<unknown>).length === 0
+function isDefault(value: unknown): boolean {
+  return !value || (value as ArrayLike<unknown>).length === 0
 }
 
 function formatValue(field: Field, value: unknown): unknown {

@@ -7,7 +7,7 @@ import type { Pausable } from '../machine/reads.ts'
 import type { StoreState } from '../machine/state.ts'
 import { toCaller } from '../server/key-scope.ts'
 import { etcdError } from './errors.ts'
-import { type Etcd, type Int64, type Methods, toBigInt, toLeaseId, toNumber } from './messages.ts'
+import { type Etcd, formatId, type Int64, type Methods, toBigInt, toLeaseId, toNumber } from './messages.ts'
 import { RequestReader, Wakeup } from './waiting.ts'
 
 const msPerSecond = 1_000
@@ -44,7 +44,7 @@ export const leaseMethods = (etcd: Etcd): Methods => ({
       if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
 
       const { id, revision } = await etcd.store.grant(call, { id: toLeaseId(request.ID), ttlMs })
-      return { header: etcd.header(revision), ID: `${id}`, TTL: ttlSeconds }
+      return { header: etcd.header(revision), ID: formatId(id), TTL: ttlSeconds }
     },
   },
 
@@ -112,13 +112,13 @@ async function* pipelineRenewals(
 async function keepAlive({ store, header }: Etcd, identity: Identity, id: bigint): Promise<object> {
   try {
     const { revision, ttlMs } = await store.keepAlive(identity, id)
-    return { header: header(revision), ID: `${id}`, TTL: Math.ceil(ttlMs / msPerSecond) }
+    return { header: header(revision), ID: formatId(id), TTL: Math.ceil(ttlMs / msPerSecond) }
   } catch (error) {
     const isMissing = error instanceof Rejection && error.code === 'lease-not-found'
     if (!isMissing) throw error
 
     // Respond without a TTL instead of failing, so that the stream stays open for the client's other leases.
-    return { header: header(store.node.state.revision), ID: `${id}` }
+    return { header: header(store.node.state.revision), ID: formatId(id) }
   }
 }
 
@@ -131,11 +131,11 @@ function readTimeToLive(
   const id = toBigInt(request.ID)
   const lease = etcd.store.describeLease(state, identity, id, { withKeys: request.keys })
   const header = etcd.header(state.revision)
-  if (lease === null) return { header, ID: `${id}`, TTL: missingLeaseTtl }
+  if (lease === null) return { header, ID: formatId(id), TTL: missingLeaseTtl }
 
   return {
     header,
-    ID: `${id}`,
+    ID: formatId(id),
     TTL: Math.floor(lease.remainingMs / msPerSecond),
     grantedTTL: Math.ceil(lease.ttlMs / msPerSecond),
     keys: lease.keys,
@@ -148,7 +148,7 @@ function* listLeases(etcd: Etcd, state: StoreState, identity: Identity): Pausabl
   let visitedCount = 0
 
   for (const [, lease] of state.leases) {
-    if (mayUse(lease, caller)) leases.push({ ID: `${lease.id}` })
+    if (mayUse(lease, caller)) leases.push({ ID: formatId(lease.id) })
 
     visitedCount += 1
     if (visitedCount % listedLeasesPerPause === 0) yield

@@ -29,6 +29,12 @@ export const toBigInt = ({ low, high }: Int64): bigint => (BigInt(high | 0) << 3
 /** In etcd, the id 0 means "no lease". */
 export const toLeaseId = (id: Int64): bigint | null => toBigInt(id) || null
 
+/**
+ * Returns a 64-bit id for a response. protobufjs needs a string for that, but would send `'0'`, whereas etcd
+ * omits a default value.
+ */
+export const formatId = (id: bigint | number | null): string | null => (id ? `${id}` : null)
+
 const noBytes = new Uint8Array()
 
 export const toBytes = (bytes: Bytes): Uint8Array => (bytes instanceof Uint8Array ? bytes : noBytes)
@@ -67,7 +73,7 @@ export function formatKeyValue(
     mod_revision: entry.modRevision,
     version: entry.version,
     value: options?.omitValue ? null : entry.value,
-    lease: entry.lease?.toString(),
+    lease: formatId(entry.lease),
   }
 }
 

@@ -11,6 +11,7 @@ import type { KeyEvent, Watch } from '../server/watches.ts'
 import { etcdError, toRpcError } from './errors.ts'
 import {
   type Etcd,
+  formatId,
   formatKeyValue,
   type Int64,
   type Methods,
@@ -276,7 +277,7 @@ class WatchStream {
       this.#removeWatcher(watcher)
       return {
         header: this.#etcd.header(0),
-        watch_id: `${id}`,
+        watch_id: formatId(id),
         canceled: true,
         compact_revision: update.compacted,
       }
@@ -324,7 +325,7 @@ class WatchStream {
 
   #response(id: bigint | number, fields: object): object {
     const { header, store } = this.#etcd
-    return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: `${id}` })
+    return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: formatId(id) })
   }
 }
 
