@@ -21,8 +21,8 @@ import { BenchmarkCluster } from './support/bench-cluster.ts'
 import { LineProgram, normalPriority } from './support/line-program.ts'
 
 const efforts: Efforts<Effort> = {
-  thorough: { warmUpMs: 1_000, rounds: 5, roundMs: 120 },
-  quick: { warmUpMs: 300, rounds: 3, roundMs: 60 },
+  thorough: { warmUpMs: 600, rounds: 5, roundMs: 80 },
+  quick: { warmUpMs: 200, rounds: 3, roundMs: 50 },
   smoke: { warmUpMs: 0, rounds: 1, roundMs: 0 },
 }
 

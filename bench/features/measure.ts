@@ -50,7 +50,9 @@ export async function measureFeature(feature: Feature, sites: Sites, effort: Eff
     if (work !== undefined) sizes.set('moreWork', await Size.start(feature, cell, sites.usual, growth * work))
     if (cell === grpc) sizes.set('etcd', await Size.start(feature, grpc, sites.etcd, work))
 
-    await measureInTurns([...sizes.values()], effort, feature.aftermathMs)
+    // Each command of a CLI is a new process, which cannot warm up.
+    const cellEffort = cell.via === 'cli' ? { ...effort, warmUpMs: 0 } : effort
+    await measureInTurns([...sizes.values()], cellEffort, feature.aftermathMs)
     const costs = Object.fromEntries([...sizes].map(([sizeName, size]) => [sizeName, size.cost]))
     measured.push({ cell, ...(costs as { usual: Cost; moreData: Cost }) })
 
