@@ -3,6 +3,7 @@
 import { Client, type ClientDuplexStream, credentials, Metadata } from '@grpc/grpc-js'
 import { readEtcdProtocol } from '@quorate/store/internal'
 import type { Json } from './api.ts'
+import { readItems } from './streams.ts'
 
 const packages: Readonly<Record<string, string>> = { Lock: 'v3lockpb', Election: 'v3electionpb' }
 
@@ -41,10 +42,18 @@ export function toTransaction(entries: readonly KeyAndValue[]): object {
   return { success: entries.map((entry) => ({ request_put: toPut(entry) })) }
 }
 
+interface WatchStream {
+  readonly stream: ClientDuplexStream<object, Json>
+  readonly responses: AsyncIterator<Json>
+}
+
 export class GrpcClient {
   readonly #client: Client
   readonly #metadata = new Metadata()
   #compactedRevision = 0
+
+  /** Open streams of `Watch` that have no watcher. */
+  readonly #idleWatchStreams: WatchStream[] = []
 
   constructor(port: number, token?: string) {
     const options = { 'grpc.max_receive_message_length': -1 }
@@ -75,6 +84,27 @@ export class GrpcClient {
     } finally {
       cancel(stream)
     }
+  }
+
+  /**
+   * Creates a watcher, reads `count` events, and cancels it. Like etcd's own clients, it reuses its stream.
+   * Node.js closes a connection that resets over a thousand streams in a burst.
+   */
+  async readEvents(createRequest: object, count: number): Promise<void> {
+    const { stream, responses } = this.#idleWatchStreams.pop() ?? this.#openWatchStream()
+
+    stream.write({ create_request: createRequest })
+    const { value: created } = await responses.next()
+    await readItems(responses, count, ({ events }) => events.length)
+
+    stream.write({ cancel_request: { watch_id: created.watch_id } })
+    await readItems(responses, 1, ({ canceled }) => (canceled ? 1 : 0))
+    this.#idleWatchStreams.push({ stream, responses })
+  }
+
+  #openWatchStream(): WatchStream {
+    const stream = this.open('Watch/Watch')
+    return { stream, responses: stream[Symbol.asyncIterator]() }
   }
 
   /** Returns the revision of the last key. */

@@ -134,10 +134,9 @@ function resumingCells(gap: Fixture<Gap, EtcdSite>): Pick<Feature, 'grpc' | 'cel
   return {
     grpc: cell(
       gap,
-      action('grpc', 'Watch/Watch', ({ prefix, after, changes }, { grpc }) => {
-        const request = { create_request: { ...prefixRange(prefix), start_revision: after + 1 } }
-        return readAndClose(grpc.watch('Watch/Watch', request), changes, ({ events }) => events.length)
-      }),
+      action('grpc', 'Watch/Watch', ({ prefix, after, changes }, { grpc }) =>
+        grpc.readEvents({ ...prefixRange(prefix), start_revision: after + 1 }, changes),
+      ),
     ),
     cells: cells(
       gap,
@@ -161,8 +160,8 @@ export const keyWatchFeatures: readonly Feature[] = [
     grpc: changingCell(oneKey, grpcWatcher),
     cells: [clientWatcher, httpWatcher].map((watcher) => changingCell(oneKey, watcher)),
   },
-  { name: 'keys.watch-replay', work: 1_000, ...resumingCells(missedChanges) },
-  { name: 'keys.watch-resume', callers: 32, ...resumingCells(quietGap) },
+  { name: 'keys.watch-replay', work: 1_000, callers: 4, ...resumingCells(missedChanges) },
+  { name: 'keys.watch-resume', ...resumingCells(quietGap) },
   {
     name: 'keys.follow',
     callers: 1,
