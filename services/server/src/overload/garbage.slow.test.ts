@@ -7,6 +7,7 @@ import { chooseGrowthPercent } from './garbage.ts'
 
 const mebibyte = 2 ** 20
 const childPath = fileURLToPath(new URL('garbage.test-support.ts', import.meta.url))
+const buffersChildPath = fileURLToPath(new URL('garbage-buffers.test-support.ts', import.meta.url))
 
 /** Returns how much a heap with `liveMib` of data grows between two major collections. */
 async function measureGrowthMib(liveMib: number, limitMib: number): Promise<number> {
@@ -35,6 +36,13 @@ test('a heap with a limit of 64 MiB is collected before it is full', async () =>
   const growthMib = await measureGrowthMib(10, 64)
 
   ok(growthMib < 54, `It grew by ${growthMib} MiB`)
+})
+
+test('short-lived buffers are freed by minor collections', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [...process.execArgv, buffersChildPath])
+
+  // There are about 30, but only a few if major collections keep coming first.
+  ok(Number(stdout) > 7, `There were ${Number(stdout)} minor collections`)
 })
 
 test('a heap may grow by half, or else by 64 MiB but at most an eighth of its limit', () => {

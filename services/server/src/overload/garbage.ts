@@ -22,6 +22,7 @@ const allowanceRatioMax = 1 / 8
  * Because this affects the whole process, `serve` calls it but `startNode` and `openNode` do not.
  */
 export function limitGarbage(): void {
+  freeBuffersEarly()
   adjustGrowth()
 
   // V8 accepts only a percentage, because it ignores `--initial-old-space-size` after startup. A heap cannot
@@ -29,6 +30,15 @@ export function limitGarbage(): void {
   // The observer runs between turns, so after a single turn that allocates a lot, such as a migration, the
   // percentage is too high until the following major collection.
   new PerformanceObserver(adjustGrowth).observe({ type: 'gc' })
+}
+
+/**
+ * V8 runs a major collection for every 64 MiB of new buffers, unless a minor one frees them first. That happens
+ * at four times the capacity below, whose default in Node.js 24 is too large for it. Each few dozen large values
+ * would then cost as much as marking the whole state. Earlier versions need no option, and later ones lack it.
+ */
+function freeBuffersEarly(): void {
+  if (process.versions.node.startsWith('24.')) setFlagsFromString('--scavenger-max-new-space-capacity-mb=8')
 }
 
 /** V8 applies the percentage to the data that survives its next major collection. */
