@@ -13,14 +13,9 @@ import { BenchmarkCluster, relaxedTokenMs } from './support/bench-cluster.ts'
 import type { CallStats } from './support/callers.ts'
 import { connect } from './support/clients/connect.ts'
 import { servicePort } from './support/clients/quorate.ts'
+import { readCpuMs } from './support/cpu-time.ts'
 import { createDiskFolder } from './support/disk-folder.ts'
-import {
-  LineProgram,
-  quorateCommand,
-  readCpuMs,
-  schedulingClass,
-  sourceCommand,
-} from './support/line-program.ts'
+import { LineProgram, quorateCommand, schedulingClass, sourceCommand } from './support/line-program.ts'
 import { medianRow, pluck, ratioRow, subtractTrials } from './support/results.ts'
 
 interface Effort {

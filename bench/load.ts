@@ -11,7 +11,7 @@ import { embeddedSystem } from './compare/shipped.ts'
 import type { Target } from './compare/trials.ts'
 import { type LoadSystem, loadRowName, loadSystems, offeredRates, sustainedShareMin } from './load/steps.ts'
 import type { CallStats } from './support/callers.ts'
-import { readCpuMs } from './support/line-program.ts'
+import { readCpuMs } from './support/cpu-time.ts'
 import { median, medianRow, pluck } from './support/results.ts'
 import { clientPort, etcd } from './support/servers/etcd.ts'
 

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import type { Row } from '../../scripts/bench/bench.ts'
 import type { CallStats } from '../support/callers.ts'
-import { readCpuMs } from '../support/line-program.ts'
+import { readCpuMs } from '../support/cpu-time.ts'
 import { medianRow, ratioRow } from '../support/results.ts'
 import { Installation } from './installation.ts'
 import type { Run } from './run.ts'

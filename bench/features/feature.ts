@@ -3,6 +3,7 @@
 // A *fixture* creates what a cell's calls need, such as a key to delete, and is not measured. An *action* is
 // the measured call through one interface. Several actions can share a fixture.
 
+import { join } from 'node:path'
 import type { Api } from './interfaces/api.ts'
 import type { EtcdSite, Site } from './sites.ts'
 
@@ -42,6 +43,11 @@ export interface Setting<S = Site> {
 
   /** Runs `cleanUp` when the cell is finished. */
   defer(cleanUp: () => unknown): void
+}
+
+/** Returns a path for a file or folder, which no other cell uses. */
+export function scratchPath({ site, prefix }: Pick<Setting, 'site' | 'prefix'>): string {
+  return join(site.folder, prefix.replaceAll('/', '-'))
 }
 
 /** Returns a function that creates the item for one call. It gets the number of earlier items. */

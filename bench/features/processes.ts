@@ -2,7 +2,7 @@
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readExitedChildrenCpuMs, readThreadsCpuUs } from '../support/cpu-time.ts'
 import { eventually } from '../support/eventually.ts'
 import type { CommandLine } from '../support/line-program.ts'
 
@@ -11,26 +11,13 @@ const logTailLength = 2000
 /** The commands of a CLI that are still running, such as `kv watch`. */
 const runningCommands = new Set<ChildProcessWithoutNullStreams>()
 
-/** Returns the CPU time of a process. Unlike /proc/PID/stat, the scheduler does not round it to 10 ms. */
-export function readProcessCpuUs(pid: number): number {
-  let totalNs = 0
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
-    totalNs += Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10)
-  }
-  return totalNs / 1000
-}
-
 /** Returns the CPU time of this process, of the children that have exited, and of the running commands. */
 export function readCallerCpuUs(): number {
   const { user, system } = process.cpuUsage()
-
-  // These are `cutime` and `cstime` in proc(5), in units of 10 ms.
-  const stat = readFileSync('/proc/self/stat', 'utf8')
-  const fields = stat.slice(stat.lastIndexOf(')')).split(' ')
-  const exitedUs = (Number(fields[14]) + Number(fields[15])) * 10_000
+  const exitedUs = readExitedChildrenCpuMs(process.pid) * 1000
 
   let runningUs = 0
-  for (const { pid } of runningCommands) runningUs += readProcessCpuUs(pid as number)
+  for (const { pid } of runningCommands) runningUs += readThreadsCpuUs(pid as number)
 
   return user + system + exitedUs + runningUs
 }
@@ -62,7 +49,7 @@ export class Server {
   }
 
   readCpuUs(): number {
-    return this.#earlierCpuUs + readProcessCpuUs(this.#child.pid as number)
+    return this.#earlierCpuUs + readThreadsCpuUs(this.#child.pid as number)
   }
 
   /** Retries `call` until it succeeds. Fails with the server's output if the server exits instead. */

@@ -7,12 +7,13 @@ import { type Connection, connect, JobClient, LockClient, StoreClient } from '@q
 import { openReplica, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
+import { readThreadsCpuUs } from '../support/cpu-time.ts'
 import type { CommandLine } from '../support/line-program.ts'
 import { type service as boardService, machine } from './board/service.ts'
 import { type Api, ClientApi, HttpApi } from './interfaces/api.ts'
 import { Cli } from './interfaces/cli.ts'
 import { GrpcClient } from './interfaces/grpc.ts'
-import { readProcessCpuUs, Server } from './processes.ts'
+import { Server } from './processes.ts'
 
 export interface SiteOptions {
   readonly programs: Readonly<Record<'quorate' | 'board' | 'etcd', CommandLine>>
@@ -72,7 +73,7 @@ export async function startSite({ programs, daemonPid, folder }: SiteOptions, sc
     board: { ...board, client: connect(board.access.urls, { token: board.access.token }) },
     embedded,
     readServerCpuUs: () =>
-      quorate.server.readCpuUs() + board.server.readCpuUs() + readProcessCpuUs(daemonPid),
+      quorate.server.readCpuUs() + board.server.readCpuUs() + readThreadsCpuUs(daemonPid),
   }
 }
 

@@ -6,7 +6,6 @@
 
 import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process'
 import { on, once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
@@ -46,20 +45,6 @@ export function sourceCommand(source: URL, ...args: readonly string[]): CommandL
 export function quorateCommand(...args: readonly string[]): CommandLine {
   const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
   return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
-}
-
-/** Unit of CPU time in /proc. */
-const tickMs = 10
-
-/** Returns the CPU time that a process has used since it started. */
-export function readCpuMs(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-
-  // Count the fields from the end of the process name, which is in parentheses and may contain spaces.
-  const fields = stat.slice(stat.lastIndexOf(')')).split(' ')
-  const userTicks = Number(fields[12])
-  const systemTicks = Number(fields[13])
-  return (userTicks + systemTicks) * tickMs
 }
 
 export class LineProgram {

@@ -28,7 +28,7 @@ export async function readAndClose<Value>(
   await stream.return?.()
 }
 
-/** Returns the number of values in a stream that ends by itself. */
+/** Returns the number of values in a finite stream. */
 export async function countAll(stream: AsyncIterable<unknown>): Promise<number> {
   let count = 0
   for await (const _value of stream) count += 1

@@ -2,7 +2,6 @@
 
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { JobSpec } from '@quorate/client'
 import { repeatConcurrently } from '../../support/callers.ts'
 import {
@@ -16,6 +15,7 @@ import {
   httpAndClient,
   operation,
   type Setting,
+  scratchPath,
 } from '../feature.ts'
 import { countPages } from '../interfaces/api.ts'
 import { readAndClose } from '../interfaces/streams.ts'
@@ -138,7 +138,7 @@ const httpWorker: Fixture<() => Promise<void>> = async (setting) => {
 }
 
 function writeFile({ site, prefix }: Setting, content: string): string {
-  const path = join(site.folder, prefix.replaceAll('/', '-'))
+  const path = scratchPath({ site, prefix })
   writeFileSync(path, content)
   return path
 }

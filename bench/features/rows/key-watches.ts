@@ -1,10 +1,18 @@
 // Following the keys of the store.
 
 import { EventEmitter, on } from 'node:events'
-import { join } from 'node:path'
 import { liveConfig } from '@quorate/cmap-config'
 import { z } from 'zod'
-import { action, cell, cells, type Feature, type Fixture, httpAndClient, type Setting } from '../feature.ts'
+import {
+  action,
+  cell,
+  cells,
+  type Feature,
+  type Fixture,
+  httpAndClient,
+  type Setting,
+  scratchPath,
+} from '../feature.ts'
 import type { Json } from '../interfaces/api.ts'
 import { prefixRange, toPut } from '../interfaces/grpc.ts'
 import { readAndClose } from '../interfaces/streams.ts'
@@ -52,8 +60,7 @@ const grpcWatcher: Watcher<EtcdSite> = {
 const followWatcher: Watcher = {
   via: 'cli',
   covers: ['kv follow'],
-  open: ({ site, prefix }) =>
-    site.cli.watch(['kv', 'follow', prefix, '--to', join(site.folder, prefix.replaceAll('/', '-'))]),
+  open: ({ site, prefix }) => site.cli.watch(['kv', 'follow', prefix, '--to', scratchPath({ site, prefix })]),
 }
 
 const liveConfigWatcher: Watcher = {

@@ -1,7 +1,6 @@
 // Reading and writing the keys of the store.
 
 import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { decodeValue, type KeyValue } from '@quorate/client'
 import {
   action,
@@ -16,6 +15,7 @@ import {
   operation,
   rpc,
   type Setting,
+  scratchPath,
 } from '../feature.ts'
 import { countPages } from '../interfaces/api.ts'
 import { type KeyAndValue, prefixRange, toPut, toTransaction } from '../interfaces/grpc.ts'
@@ -143,7 +143,7 @@ const exportedFile: Fixture<string> = async (setting) => {
   const { site, prefix, work } = setting
   await createKeys(setting, work)
 
-  const path = join(site.folder, prefix.replaceAll('/', '-'))
+  const path = scratchPath({ site, prefix })
   writeFileSync(path, await site.cli.run(['kv', 'export', prefix]))
   return () => path
 }

@@ -1,17 +1,16 @@
 // The features that concern a whole node: doing nothing for a second, a backup, a restore and a restart.
 
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { downloadBackup } from '@quorate/client'
-import { action, cells, cli, type Feature, type Fixture } from '../feature.ts'
+import { action, cells, cli, type Feature, type Fixture, scratchPath } from '../feature.ts'
 import { countAll } from '../interfaces/streams.ts'
 
 /** A path at which nothing exists yet. */
 const newPath: Fixture<string> =
   async ({ site, prefix, defer }) =>
   (index) => {
-    const path = join(site.folder, `${prefix.replaceAll('/', '-')}${index}`)
+    const path = `${scratchPath({ site, prefix })}${index}`
     defer(() => rmSync(path, { recursive: true, force: true }))
     return path
   }
