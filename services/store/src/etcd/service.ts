@@ -124,7 +124,7 @@ function decodeRequest(node: StoreNode, type: Type, bytes: Uint8Array): unknown 
   return type.decode(createLimitedReader(bytes, varintsMax))
 }
 
-/** Returns a reader that throws after `varintsMax` tags and lengths, which protobufjs reads with `tag` and `size`. */
+/** Returns a reader that throws after `varintsMax` tags and lengths. */
 function createLimitedReader(bytes: Uint8Array, varintsMax: number): protobuf.Reader {
   const reader = protobuf.Reader.create(bytes)
   let varintsLeft = varintsMax
