@@ -101,7 +101,16 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   }
   await submit.keepAlive([holder, waiter])
 
-  for (const id of ['held', 'released', 'forced']) await acquire(holder, id)
+  // These come first, because later requests queue behind the waiter, which wants the semaphore too.
+  const grant = async (session: string, id: string): Promise<number> => {
+    const outcome = await acquire(session, id)
+    if (outcome.status !== 'granted') throw new Error(`The lock ${prefix}${id} was not granted`)
+    return outcome.tokens[0] as number
+  }
+  await grant(ended, 'delayed')
+  const seenToken = await grant(holder, 'seen')
+  for (const id of ['held', 'released', 'forced']) await grant(holder, id)
+
   await submit.proclaim({ session: holder, id: 'held', value: 'leader' })
   const value = `${nodes[0].replica.state.locks.lastToken}`
   await submit.setValue({ session: holder, id: 'held', lock: `${prefix}held`, name: 'token', value })
@@ -111,14 +120,10 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   for (const id of ['held', 'released']) await acquire(waiter, id, 10 * minuteMs)
   await submit.release({ session: holder, id: 'released' })
   await submit.forceRelease({ lock: `${prefix}forced`, by: 'ann' })
-
-  const seen = await acquire(holder, 'seen')
-  const [token = 0] = seen.status === 'granted' ? seen.tokens : []
-  await submit.forceReleaseByToken({ lock: `${prefix}seen`, token, by: 'ann' })
+  await submit.forceReleaseByToken({ lock: `${prefix}seen`, token: seenToken, by: 'ann' })
   await submit.closeSession(closed)
 
   // Ending a session by force leaves its lock in the lock delay.
-  await acquire(ended, 'delayed')
   await submit.endSession({ session: ended, by: 'ann' })
 }
 

@@ -96,6 +96,8 @@ async function record(target: string): Promise<void> {
 const cli = createCli(
   'npm run golden --',
   'Records the data directories, a backup and the messages of a group of this version, and the data of a bare replica. Later versions must open them.',
-).action(() => record(fileURLToPath(new URL(version, import.meta.url))))
+)
+  .argument('[folder]', "a new folder for a trial; default: this version's golden folder")
+  .action((folder) => record(folder ?? fileURLToPath(new URL(version, import.meta.url))))
 
 await main(cli)
