@@ -158,7 +158,9 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
 async function handleRun({ input, log, signal }: Work): Promise<void> {
   log(input)
   if (input === 'succeeded') return
-  if (input === 'failed') throw new Error('as planned')
+
+  // A real stack trace would put the paths of this host into the run's output.
+  if (input === 'failed') throw Object.assign(new Error('as planned'), { stack: 'Error: as planned' })
 
   await new Promise((resolve) => signal.addEventListener('abort', resolve))
 }
