@@ -36,7 +36,7 @@ export const bench: Bench = {
 
   async run({ effort, selects, progress }) {
     const { shipped, folder } = await prepareShipped(progress)
-    const board = buildBoard(shipped, join(folder, 'board.mjs'))
+    const board = await buildBoard(shipped, join(folder, 'board.mjs'))
 
     await using cluster = await BenchmarkCluster.start({
       corosync: true,

@@ -41,9 +41,12 @@ export function sourceCommand(source: URL, ...args: readonly string[]): CommandL
   return [process.execPath, ...process.execArgv, fileURLToPath(source), ...args]
 }
 
+/** True if this process loads Quorate's sources, as in tests, instead of its build. */
+export const runsFromSources: boolean = process.execArgv.includes('--conditions=@quorate/source')
+
 /** Returns a command line that runs `quorate`: from source if this process does, or else from the build. */
 export function quorateCommand(...args: readonly string[]): CommandLine {
-  const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
+  const main = runsFromSources ? 'src/main.ts' : 'dist/main.js'
   return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
 }
 
