@@ -114,13 +114,17 @@ test("1,000 commands of 25 ms restart no node of a user's service, which respond
   equal(await listStarts('costly'), before)
 })
 
-test('replaying those commands may exceed the start timeout, and probes report the progress', async () => {
-  await onAll(`systemctl stop costly; sed -i '/^WatchdogSec=/a TimeoutStartSec=20s' /etc/systemd/system/costly.service
+test('a replay may exceed the start timeout, and probes report the progress', async () => {
+  // Snapshots have replaced the slow commands, so the log needs commands that become slow only later.
+  await post('costly', '/commands/work', 0, 500)
+  await waitForCommands(1500)
+  await onAll(`systemctl stop costly
+    sed -i '/^WatchdogSec=/a TimeoutStartSec=20s\\nEnvironment=EXTRA_COST_MS=50' /etc/systemd/system/costly.service
     systemctl daemon-reload`)
 
   await onAll('systemctl start --no-block costly')
   await waitUntil(async () => /replaying its log/.test(await probe(1)), 'the progress')
-  await waitForCommands(1000)
+  await waitForCommands(1500)
 
   for (const starts of await listStarts('costly')) match(starts, 'NRestarts=0')
 })

@@ -6,6 +6,9 @@ import { z } from 'zod'
 
 const neverNotified = new Int32Array(new SharedArrayBuffer(4))
 
+/** Slows down every command, including those that were quick when they were first applied. */
+const extraCostMs = Number(process.env['EXTRA_COST_MS'] ?? 0)
+
 const machine = defineMachine({
   name: 'costly',
   version: 1,
@@ -14,7 +17,7 @@ const machine = defineMachine({
   reducers: {
     work(state, costMs) {
       // Blocks like a computation, but leaves the CPU to the other test hosts.
-      Atomics.wait(neverNotified, 0, 0, costMs)
+      Atomics.wait(neverNotified, 0, 0, costMs + extraCostMs)
       state.done += 1
     },
   },

@@ -35,6 +35,7 @@ const harmless = [
   'serve',
   'completion',
   'doctor',
+  'effects',
   'events',
   'help',
   'page',
