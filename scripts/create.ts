@@ -31,7 +31,7 @@ const createManifest = (name: string) => ({
 
 const tsconfig = {
   compilerOptions: {
-    target: 'ES2023',
+    target: 'ES2025',
     module: 'NodeNext',
     types: ['node'],
     strict: true,

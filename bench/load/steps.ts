@@ -12,12 +12,7 @@ export const offeredRates: readonly number[] = [
 export const sustainedShareMin = 0.95
 
 export type LoadResult =
-  | 'achieved_per_s'
-  | 'p50_ms'
-  | 'p99_ms'
-  | 'daemon_cores'
-  | 'server_cores'
-  | 'client_cores'
+  'achieved_per_s' | 'p50_ms' | 'p99_ms' | 'daemon_cores' | 'server_cores' | 'client_cores'
 
 /** Returns a name such as `etcd_at_100_p50_ms`. */
 export function loadRowName(system: LoadSystem, rate: number, result: LoadResult): string {

@@ -39,7 +39,7 @@ async function checkTypes(importNames: readonly string[], folder: string): Promi
   writeFileSync(join(folder, 'types.ts'), imports.join(''))
 
   const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules', '@types')]
-  const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2023', ...types]
+  const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2025', ...types]
   await run(tool('tsc'), [...options, 'types.ts'], folder)
 }
 

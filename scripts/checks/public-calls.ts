@@ -7,7 +7,7 @@ import {
   SymbolFlags,
   type Symbol as TsSymbol,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 import { inspectPublicApi } from '../docs/public-api.ts'
 
 /** Names of calls, such as `JobClient.work`. */

@@ -25,7 +25,7 @@ export async function bundleCli(folder: string, node: string): Promise<void> {
     outfile: join(folder, 'main.cjs'),
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
   })
 }
 
@@ -39,7 +39,7 @@ async function writeChunks(folder: string): Promise<void> {
       ssr: 'src/run-process.ts',
       outDir: folder,
       emptyOutDir: true,
-      target: 'node24',
+      target: 'node26',
       license: { fileName: 'licenses.md' },
       rolldownOptions: {
         // Leave out tsx: the package has its own Node.js, and only older versions need tsx.

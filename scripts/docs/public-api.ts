@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packageFolders, root } from '@quorate/test-support/workspace'
-import type { Node } from 'typescript/unstable/ast'
+import type { Node } from 'typescript/ast'
 import {
   API,
   type Checker,
@@ -12,7 +12,7 @@ import {
   SymbolFlags,
   type Symbol as TsSymbol,
   type Type,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 import { wrapType } from './wrap-type.ts'
 
 /** Whether docs/reference/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
@@ -39,7 +39,7 @@ interface PublicExport {
 export function inspectPublicApi<T>(inspect: (checker: Checker, exports: readonly PublicExport[]) => T): T {
   const api = new API({ cwd: root })
   try {
-    const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
+    const [project] = api.createSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
     const { checker, program } = project as NonNullable<typeof project>
 
     const exports = listEntryPoints().flatMap(([entryPoint, file]) => {

@@ -76,7 +76,7 @@ export async function bundleWithChanges(
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@quorate/source'],
     logLevel: 'error',
     plugins: [plugin],

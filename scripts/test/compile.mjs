@@ -17,7 +17,7 @@ import { build, stop, transform } from 'esbuild'
 import { packageFolders, root } from '../bootstrap.mjs'
 import { bundleFolder, compiledFolder } from './hooks.mjs'
 
-const target = 'node20'
+const target = 'node26'
 
 /** An esbuild chunk that no run has written for a day comes from earlier sources, and is deleted. */
 const chunkAgeMsMax = 86_400_000

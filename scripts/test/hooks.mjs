@@ -1,7 +1,7 @@
 // Module hooks for the processes of a test run. They load the files that `compile.mjs` has compiled, and
 // `strict-uvu.js` in place of `uvu`. https://nodejs.org/api/module.html#customization-hooks
 
-import { readFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const root = new URL('../../', import.meta.url)
@@ -29,10 +29,10 @@ const runMark = process.env['QUORATE_TEST_RUN']?.split('/').at(-1)
 /** True in a process that the runner started, and false in a process that a test started. */
 export const isTestFile = runMark?.startsWith(`${process.ppid}-`)
 
-export async function resolve(specifier, context, next) {
+export function resolve(specifier, context, next) {
   if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
 
-  const resolved = await next(specifier, context) // Fails if the package has no such export.
+  const resolved = next(specifier, context) // Fails if the package has no such export.
 
   // Coverage is recorded for source files, so it needs them unbundled.
   const isBundled =
@@ -40,10 +40,10 @@ export async function resolve(specifier, context, next) {
   return isBundled ? { url: new URL(`${specifier}.js`, bundles).href, shortCircuit: true } : resolved
 }
 
-export async function load(url, context, next) {
+export function load(url, context, next) {
   const { href, pathname } = new URL(url)
   if (!href.startsWith(root.href) || !pathname.endsWith('.ts')) return next(url, context)
 
-  const source = await readFile(new URL(pathname.slice(root.pathname.length), compiled))
+  const source = readFileSync(new URL(pathname.slice(root.pathname.length), compiled))
   return { format: 'module', source, shortCircuit: true }
 }

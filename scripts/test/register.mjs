@@ -1,16 +1,9 @@
 // Loaded first in each process of a test run, by `node --import`.
 
-import { register } from 'node:module'
-import { setFlagsFromString } from 'node:v8'
-import { isTestFile, testArguments } from './hooks.mjs'
+import { registerHooks } from 'node:module'
+import { isTestFile, load, resolve, testArguments } from './hooks.mjs'
 
-register('./hooks.mjs', import.meta.url)
-
-// The V8 of Node.js 20 spends a quarter of a short test's CPU time on optimizing code that will hardly run
-// again. This makes it wait longer. Later versions lack the flag.
-if (process.env['QUORATE_TEST_SAMPLE'] === '1' && process.versions.node.startsWith('20.')) {
-  setFlagsFromString('--interrupt-budget=1000000')
-}
+registerHooks({ resolve, load })
 
 // The runner has further arguments. It must not pass them on to the processes that it starts.
 process.execArgv = testArguments

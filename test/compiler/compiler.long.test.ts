@@ -25,7 +25,7 @@ const compilerOptions = {
   strict: true,
   noEmit: true,
   skipLibCheck: true,
-  target: 'es2023',
+  target: 'es2025',
   module: 'nodenext',
   types: ['node'],
   allowImportingTsExtensions: true,

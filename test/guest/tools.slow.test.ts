@@ -30,7 +30,7 @@ async function bundle(name: string, contents: string): Promise<string> {
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@quorate/source'],
     logLevel: 'error',
     ...(isModule && { format: 'esm', banner: { js } }),

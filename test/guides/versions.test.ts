@@ -39,7 +39,7 @@ test("the guide's subscription continues through the switch", async () => {
 
   const folder = temporaryFolder('versions')
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  writeFileSync(join(folder, 'example.mjs'), transformSync(source, { loader: 'ts', target: 'node20' }).code)
+  writeFileSync(join(folder, 'example.mjs'), transformSync(source, { loader: 'ts', target: 'node26' }).code)
   const { printed } = await import(join(folder, 'example.mjs'))
 
   // Each subscription starts with the current state, which for the new version is the migrated one.

@@ -75,7 +75,7 @@ test('the generated client compiles, and all commands and queries have typed inp
 
   ok(lines.length > 0)
 
-  const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['ES2023'], types: [] }
+  const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['ES2025'], types: [] }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
   writeFileSync(join(folder, 'checks.ts'), [checks, ...lines].join('\n'))
 

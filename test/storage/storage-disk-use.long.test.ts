@@ -62,7 +62,7 @@ async function open(nodeid: number, role: Exclude<Role, 'standby'>): Promise<Slo
 
 /** Submits commands with this many bytes in total. */
 async function load(bytes: number): Promise<void> {
-  for (const end = written + bytes / textChars; written < end; ) {
+  for (const end = written + bytes / textChars; written < end;) {
     await Promise.all(
       Array.from({ length: inFlight }, () => {
         const text = String(++written).padEnd(textChars, '.')

@@ -77,7 +77,7 @@ export async function startProgram<Event>(
     packages: 'external',
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
   })
 
   return Remote.startNode(node, name, [...build.nodeOptions, outfile], productionEnv)

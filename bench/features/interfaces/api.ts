@@ -26,7 +26,7 @@ const valueEvents = ['item', 'change', 'value', 'event']
 export class HttpApi implements Api {
   readonly #port: number
   readonly #headers: Readonly<Record<string, string>>
-  readonly #agent = new Agent({ keepAlive: true, noDelay: true })
+  readonly #agent = new Agent({ keepAlive: true })
 
   constructor(port: number, token: string) {
     this.#port = port

@@ -10,7 +10,7 @@ export async function readItems<Value>(
   count: number,
   countItems: (value: Value) => number = () => 1,
 ): Promise<void> {
-  for (let missing = count; missing > 0; ) {
+  for (let missing = count; missing > 0;) {
     const { value, done } = await stream.next()
     if (done) throw new Error(`A stream has ended before the last ${missing} of ${count} items.`)
 

@@ -1,5 +1,6 @@
 // The client driver for etcd, built on the etcd3 package.
 
+// The version of cockatiel must be the one that etcd3 uses.
 import { noop } from 'cockatiel'
 import { Etcd3 } from 'etcd3'
 import { clientPort } from '../servers/etcd.ts'

@@ -13,7 +13,7 @@ export class HttpClient {
   readonly port: number
 
   /** Keeps all idle connections open, where Node.js would keep only 256 by default. */
-  readonly #agent = new Agent({ keepAlive: true, noDelay: true, maxFreeSockets: Number.POSITIVE_INFINITY })
+  readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: Number.POSITIVE_INFINITY })
 
   constructor(url: string) {
     const { hostname, port } = new URL(url)

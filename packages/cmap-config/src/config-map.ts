@@ -7,8 +7,7 @@ export type CmapEntry = CmapValue & { readonly key: string }
 
 /** Selects one key, or all keys that start with a prefix. */
 export type CmapKeys =
-  | { readonly key: string; readonly prefix?: never }
-  | { readonly prefix: string; readonly key?: never }
+  { readonly key: string; readonly prefix?: never } | { readonly prefix: string; readonly key?: never }
 
 /** A changed key. */
 export interface CmapDifference {

@@ -102,7 +102,7 @@ async function bundleWithFault(fault: SeededFault, path: string): Promise<string
     write: false,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'error',
     plugins: [bundleOnly(folders), applyFault(fault, pendingFiles)],

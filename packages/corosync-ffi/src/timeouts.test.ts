@@ -13,7 +13,7 @@ test('`within` returns a result that arrived in time, even if it is read after t
   await turn()
   const work = turn('in time')
   const response = within(1, work, () => 'late')
-  for (const endMs = performance.now() + 20; performance.now() < endMs; );
+  for (const endMs = performance.now() + 20; performance.now() < endMs;);
 
   is(await response, 'in time')
 })

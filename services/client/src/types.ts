@@ -1429,15 +1429,7 @@ export interface RunLease {
  * time.
  */
 export type RunStatus =
-  | 'waiting'
-  | 'running'
-  | 'succeeded'
-  | 'failed'
-  | 'timed-out'
-  | 'lost'
-  | 'stopped'
-  | 'skipped'
-  | 'missed'
+  'waiting' | 'running' | 'succeeded' | 'failed' | 'timed-out' | 'lost' | 'stopped' | 'skipped' | 'missed'
 
 /** The load of a node in one second. */
 export interface Sample {

@@ -70,7 +70,7 @@ async function followAdvice(tool: string): Promise<void> {
   for (const id of [1, 2]) match(await waitForStanding(id, 'silent'), /^Node 3 /)
   // Both remaining hosts must be able to write for a whole lease, without another ring change.
   const { ring, leaseMs } = await readStatus(2)
-  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + leaseMs; performance.now() < endMs;) {
     for (const id of [1, 2]) await host(id).run(`quorate kv put app/writer ${id}`)
   }
   equal((await readStatus(2)).ring, ring)

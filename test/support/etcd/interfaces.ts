@@ -30,7 +30,7 @@ function createResponseReader(emitter: EventEmitter): () => Promise<Message> {
     const timer = setTimeout(() => emitter.emit('response', { hangs: true }), hangLimitMs)
     const { value } = await responses.next()
     clearTimeout(timer)
-    return value[0]
+    return value?.[0]
   }
 }
 

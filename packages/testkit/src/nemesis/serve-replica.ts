@@ -149,7 +149,7 @@ const handlers: RequestHandlers = {
     await replica?.close()
 
     // Disconnecting exits the process, so it is deferred until the response has been sent.
-    setImmediate(() => process.disconnect())
+    setImmediate(() => process.disconnect?.())
     return null
   },
 }

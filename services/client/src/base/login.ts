@@ -13,10 +13,7 @@ import { LiveValues } from './streams/live-values.ts'
  * token.
  */
 export type TokenSource =
-  | string
-  | null
-  | undefined
-  | (() => string | null | undefined | Promise<string | null | undefined>)
+  string | null | undefined | (() => string | null | undefined | Promise<string | null | undefined>)
 
 type OpenNodes = (token: NodesOptions['token']) => Nodes
 

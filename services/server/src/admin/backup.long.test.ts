@@ -115,7 +115,7 @@ test('concurrent backups are limited per operator, and an abandoned backup frees
   for (const response of open) response.destroy()
 
   // Retry until the node has noticed the closed connections.
-  for (let status = 429; status !== 200; ) status = (await startBackup(1)).destroy().statusCode ?? 0
+  for (let status = 429; status !== 200;) status = (await startBackup(1)).destroy().statusCode ?? 0
 })
 
 test('a download fails if its node dies', async () => {

@@ -27,7 +27,7 @@ const block = () => new Promise<void>((open) => gates.push(open))
 const scan = { steps: 0, end: '' }
 
 function* countSteps() {
-  for (const endMs = performance.now() + 20_000; performance.now() < endMs; ) yield scan.steps++
+  for (const endMs = performance.now() + 20_000; performance.now() < endMs;) yield scan.steps++
 }
 
 const service = defineService({

@@ -1,7 +1,7 @@
 // The child process of garbage.slow.test.ts. It fills its heap with as many MiB as its argument says, collects
 // all garbage, and prints how many more MiB it can allocate before the next major collection.
 
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks'
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { limitGarbage } from './garbage.ts'
@@ -30,7 +30,7 @@ const startMs = performance.now()
 let hasCollected = false
 const observer = new PerformanceObserver((list) => {
   for (const entry of list.getEntries()) {
-    const { kind } = entry.toJSON().detail as NodeGCPerformanceDetail
+    const { kind } = entry.toJSON().detail
     if (kind === constants.NODE_PERFORMANCE_GC_MAJOR && entry.startTime > startMs) hasCollected = true
   }
 })

@@ -116,8 +116,7 @@ type KeysOf<Union> = Union extends unknown ? keyof Union : never
 
 /** The kinds of names that an entry uses, all of which `prefixKinds` must list. */
 type PrefixKindsOf<Entry> =
-  | Field<TypesOf<Entry>, 'prefixKinds'>
-  | KeysOf<ResultOfCall<Field<RuleOf<Entry>, 'names'>>>
+  Field<TypesOf<Entry>, 'prefixKinds'> | KeysOf<ResultOfCall<Field<RuleOf<Entry>, 'names'>>>
 
 /**
  * The type of an option such as `commands`. The expected type of an incorrect entry is its error message,

@@ -16,7 +16,7 @@ const work = new EventEmitter()
 
 function* endless(): Generator<undefined> {
   try {
-    for (work.emit('started'); ; ) yield
+    for (work.emit('started'); ;) yield
   } finally {
     work.emit('stopped')
   }

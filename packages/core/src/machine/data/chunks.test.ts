@@ -114,7 +114,7 @@ enableMapSet()
 function decodeInChunks(bytes: Uint8Array, nextBytes: () => number): unknown {
   const decoder = new ChunkDecoder()
 
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const chunk = bytes.slice(offset, offset + nextBytes())
     offset += chunk.length
     decoder.add(chunk)

@@ -118,7 +118,7 @@ export const forbiddenProperties: readonly MemberRule<RegExp>[] = [
   [Object.getPrototypeOf(performance), 'performance', /^(timeOrigin|nodeTiming)$/, hints.time],
 ]
 
-/** Returns no rules before Node.js 26, which introduced Temporal. */
+/** Returns no rules on a Node.js that was built without Temporal. */
 function listTemporalRules(): MemberRule[] {
   const { Temporal = {} } = globalThis as { Temporal?: Readonly<Record<string, object>> }
 

@@ -13,11 +13,11 @@ import { checkState } from './state-check.ts'
 
 /** immer's internal record of a draft. It is not public API, so package.json pins immer's exact version. */
 interface DraftRecord {
-  /** One item for each object that immer has drafted, and one for each object that was put into the draft. */
+  /** One item for each object that was put into the draft. */
   readonly callbacks_: readonly unknown[]
 
   /** Lists the root draft and all drafts nested in it. */
-  readonly scope_: { readonly drafts_: readonly Draft[] }
+  readonly scope_: { readonly drafts_: readonly DraftRecord[] }
 
   readonly base_: unknown
   readonly modified_: boolean
@@ -40,10 +40,7 @@ const uncheckedGrowthMax = 10_000
 
 /** Returns false once an object has been put into the draft, after which the next command needs a new one. */
 export function canServeAnotherCommand(draft: object): boolean {
-  const { callbacks_, scope_ } = (draft as Draft)[recordKey]
-
-  // Each drafted object accounts for one callback, so any further callback belongs to an added object.
-  return callbacks_.length === scope_.drafts_.length
+  return (draft as Draft)[recordKey].callbacks_.length === 0
 }
 
 /** Returns the original object if `value` is an unmodified draft, and `value` itself otherwise. */
@@ -69,7 +66,7 @@ export function peekState(draft: object, before: object, hasParts: boolean): obj
  */
 export function checkDraft(draft: object): void {
   const { scope_ } = (draft as Draft)[recordKey]
-  for (const nestedDraft of scope_.drafts_) checkChanges(nestedDraft[recordKey])
+  for (const record of scope_.drafts_) checkChanges(record)
 }
 
 function checkChanges({ base_: base, copy_: copy, assigned_: assigned }: DraftRecord): void {

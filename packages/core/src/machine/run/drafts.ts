@@ -1,7 +1,7 @@
 // Makes immer's drafts of a Map or Set safe to use with native code.
 //
 // Such a draft is an empty instance of a subclass, whose methods read the real data from elsewhere. Native
-// code bypasses those methods, so `union` and `structuredClone` would silently treat the draft as empty.
+// code bypasses those methods, so `structuredClone`, for example, would silently treat the draft as empty.
 // Importing this module patches the drafts so that these operations either work or throw.
 //
 // The application may share our copy of immer, so the patch only affects drafts that come from `createImmer`.
@@ -33,16 +33,8 @@ const quorateBrand = Symbol.for('quorate.immer')
 /** The only item that native code finds in a draft. As a symbol, it makes cloning or storing a draft fail. */
 const poison = Symbol('draft')
 
-/** The Set methods of ES2025. They only read their set, so they can run on a copy. */
-const setOperations = [
-  'union',
-  'intersection',
-  'difference',
-  'symmetricDifference',
-  'isSubsetOf',
-  'isSupersetOf',
-  'isDisjointFrom',
-]
+/** These fail a command in earlier releases, so they must do the same when a log is replayed. */
+const rejectedMethods = ['getOrInsert', 'getOrInsertComputed']
 
 /** Returns an `Immer` whose Map and Set drafts either behave like the real thing or throw. */
 export function createImmer(options: { autoFreeze: boolean }): Immer {
@@ -85,23 +77,26 @@ function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void
   })
 }
 
-/** Extends immer's prototype with a replacement for every native method that immer does not override. */
+/** Extends immer's prototype with a stub for every native method that immer does not override. */
 function createSafePrototype(draftPrototype: object): object {
   const nativePrototype = Object.getPrototypeOf(draftPrototype)
   const safePrototype = Object.create(draftPrototype)
+  const define = (name: string, value: Method): void => {
+    Object.defineProperty(safePrototype, name, { value, writable: true, configurable: true })
+  }
 
   for (const name of Object.getOwnPropertyNames(nativePrototype)) {
-    if (Object.hasOwn(draftPrototype, name)) continue
-
-    const method = setOperations.includes(name) ? delegateToCopy(nativePrototype[name]) : throwingStub(name)
-    Object.defineProperty(safePrototype, name, { value: method, writable: true, configurable: true })
+    if (!Object.hasOwn(draftPrototype, name) || rejectedMethods.includes(name)) define(name, throwingStub(name))
   }
+  if (draftPrototype instanceof Map) define('set', keepSignOfZero(draftPrototype.set))
+
   return safePrototype
 }
 
-function delegateToCopy(nativeMethod: Method): Method {
-  return function (this: Set<unknown>, ...args) {
-    return nativeMethod.apply(new Set(this), args)
+/** In the logs of earlier releases, replacing 0 with -0 changes nothing, and the state's digest includes the sign. */
+function keepSignOfZero(set: Map<unknown, unknown>['set']): Method {
+  return function (this: Map<unknown, unknown>, key: unknown, value: unknown) {
+    return value === 0 && this.get(key) === 0 ? this : set.call(this, key, value)
   }
 }
 

@@ -15,8 +15,7 @@ import type { Bounds, TableTree } from './table-tree.ts'
 
 /** A range of the table's own keys, or a range of one of its indexes. */
 export type RowRange =
-  | { readonly index: null; readonly bounds: Bounds }
-  | { readonly index: string; readonly bounds: IndexBounds }
+  { readonly index: null; readonly bounds: Bounds } | { readonly index: string; readonly bounds: IndexBounds }
 
 /** Describes the entries that a call to `range`, `prefix`, `where` or `whereRange` selected. */
 export type Scan = RowRange & {

@@ -180,7 +180,7 @@ function roundTrip(table: TableTree, chunkBytes: number): TableTree {
   const decoder = new ChunkDecoder()
   const encoder = new ChunkEncoder(table.snapshot())
 
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const next = encoder.next(chunkBytes)
     const chunk = Uint8Array.from(next.bytes)
     isLast = next.isLast

@@ -165,6 +165,4 @@ export const replicaEventKinds = [
 
 /** The last two kinds are not listed above, because they occur only in simulations of a user's machine. */
 export type ReplicaEventKind =
-  | (typeof replicaEventKinds)[number]
-  | 'command rejected'
-  | 'rejected for its version'
+  (typeof replicaEventKinds)[number] | 'command rejected' | 'rejected for its version'

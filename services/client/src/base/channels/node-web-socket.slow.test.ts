@@ -27,7 +27,7 @@ async function open(server: Server) {
   return {
     client,
     closed,
-    next: async (): Promise<string> => (await frames.next()).value[0],
+    next: async (): Promise<string> => (await frames.next()).value?.[0],
     [Symbol.dispose]() {
       client.close()
       server.close()

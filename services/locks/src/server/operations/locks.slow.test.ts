@@ -127,7 +127,7 @@ test('long values shorten the pages of a listing, but no lock is omitted', async
   await Promise.all(names.map((_, index) => nodes.acquire(session, `${index}`, { value, wants })))
 
   const listed: string[] = []
-  for (let cursor: string | null = 'long/'; cursor !== null; ) {
+  for (let cursor: string | null = 'long/'; cursor !== null;) {
     const { body } = await nodes.query('list', { prefix: 'long/', limit: 1_000, cursor: cursor })
     const { length } = JSON.stringify(body)
     ok(length <= 1_000_000, `${length}`)

@@ -4,7 +4,7 @@
 
 // @peculiar/x509 requires this polyfill.
 import 'reflect-metadata'
-import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto'
+import { createPrivateKey, KeyObject, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import {
   AuthorityKeyIdentifierExtension,
@@ -139,7 +139,7 @@ async function issue(ca: Certified, { name, extensions, ...subject }: Subject): 
     ...subject,
     subject: [{ CN: [name] }],
     issuer: issuer.subjectName,
-    signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, isExtractable, ['sign']),
+    signingKey: await crypto.subtle.importKey('pkcs8', key, algorithm, isExtractable, ['sign']),
     signingAlgorithm: algorithm,
     extensions: [
       new BasicConstraintsExtension(isCa, undefined, critical),
@@ -153,12 +153,12 @@ async function issue(ca: Certified, { name, extensions, ...subject }: Subject): 
   return formatCertificate(certificate)
 }
 
-function createKeys(): Promise<webcrypto.CryptoKeyPair> {
+function createKeys(): Promise<{ publicKey: CryptoKey; privateKey: CryptoKey }> {
   const isExtractable = true
-  return webcrypto.subtle.generateKey(algorithm, isExtractable, ['sign', 'verify'])
+  return crypto.subtle.generateKey(algorithm, isExtractable, ['sign', 'verify'])
 }
 
 const formatCertificate = (certificate: X509Certificate): string => `${certificate.toString('pem')}\n`
 
-const formatKey = (key: webcrypto.CryptoKey): string =>
+const formatKey = (key: CryptoKey): string =>
   `${KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' })}`

@@ -94,7 +94,7 @@ test('the log is returned in pages of complete entries, back to the first one', 
   const all: LogRecord[] = (await queryAdmin(context, 'log')).records
   const paged: LogRecord[] = []
 
-  for (let before: number | null | undefined; before !== null; ) {
+  for (let before: number | null | undefined; before !== null;) {
     const page = await queryAdmin(context, 'log', { limit: 2, ...(before && { before }) })
     paged.push(...page.records)
     before = page.before
@@ -167,7 +167,7 @@ test('long tables and lists are returned in pages', async (context) => {
   ]) {
     const keys: string[] = []
 
-    for (let after: string | null | undefined; after !== null; ) {
+    for (let after: string | null | undefined; after !== null;) {
       const page = await queryAdmin(context, 'logState', {
         index: last,
         path,
@@ -221,7 +221,7 @@ test('long changes are split across pages', async (context) => {
 
   const found: string[] = []
   const pages: number[] = []
-  for (let before: number | null | undefined; before !== null; ) {
+  for (let before: number | null | undefined; before !== null;) {
     const query = { path: ['notes', 'texts', 'long', 'text'], ...(before && { before }) }
     const page = await queryAdmin(context, 'logChanges', query)
     found.push(...page.changes.map(({ after }: { after: string }) => after[0]))

@@ -125,7 +125,9 @@ test('a stream sends the status immediately and then every second, even without 
   const { body } = await fetch(`${group.url(1)}/watches/admin/status`)
 
   const times: number[] = []
-  for await (const text of (body as ReadableStream<Uint8Array>).pipeThrough(new TextDecoderStream())) {
+  for await (const text of (body as ReadableStream<Uint8Array<ArrayBuffer>>).pipeThrough(
+    new TextDecoderStream(),
+  )) {
     const [, data = ''] = /^event: item\ndata: (.*)\n\n$/.exec(text) ?? []
     times.push((JSON.parse(data) as Status).timeMs)
     if (times.length === 3) break

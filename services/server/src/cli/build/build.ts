@@ -59,7 +59,7 @@ export async function buildService(
     sourcesContent: false,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     // Only ESM supports top-level `await`. The launcher runs the code as a script, however, so the next three
     // options remove all other module syntax.
     format: 'esm',
@@ -133,9 +133,8 @@ function wrapInLauncher(shebang: string, name: string, code: string, sourceMap: 
 import { createRequire } from 'module'
 import { fileURLToPath } from 'url'
 import { runInThisContext } from 'vm'
-const [major, minor] = process.versions.node.split('.').map(Number)
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error('This build needs Node.js 20.19 or newer, but ' + process.execPath + ' is ' + process.version + ". Install a newer one, or Quorate's Debian package")
+if (parseInt(process.versions.node, 10) < 26) {
+  console.error('This build needs Node.js 26 or newer, but ' + process.execPath + ' is ' + process.version + ". Install a newer one, or Quorate's Debian package")
   process.exit(1)
 }
 const path = fileURLToPath(import.meta.url)

@@ -24,7 +24,9 @@ interface SourceLines {
  */
 export function listSourceLines(code: string, payload: SourceMapPayload, firstLine: number): string {
   const map = new SourceMap(payload)
-  const files = payload.sources.filter((file) => !file.includes('node_modules/'))
+  const files = payload.sources
+    .filter((file) => file !== null)
+    .filter((file) => !file.includes('node_modules/'))
   const fileIndexes = new Map(files.map((file, index) => [file, index]))
 
   const spans: Record<number, readonly Span[]> = {}
@@ -45,7 +47,7 @@ function findSpans(
 ): Span[] {
   const spans: Span[] = []
 
-  for (let column = length; column >= 0; ) {
+  for (let column = length; column >= 0;) {
     const entry = map.findEntry(lineIndex, column)
     if (!('generatedLine' in entry) || entry.generatedLine !== lineIndex) break
 

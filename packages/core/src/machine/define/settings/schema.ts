@@ -49,8 +49,7 @@ interface Issue {
 }
 
 type Validation =
-  | { readonly values: SettingValues; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] }
+  { readonly values: SettingValues; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
 
 /** A setting that was reset to its default because a new version does not accept its value. */
 export interface ResetSetting {

@@ -206,7 +206,7 @@ const selections: ((state: State) => Iterable<[string, Row]>)[] = [
 function replayChanges(selection: Selection, earlier: unknown, source: RandomState): Map<string, unknown> {
   const rows = new Map(Array.from(selection.list(earlier, undefined), ([, row, key]) => [key, row]))
 
-  for (let last: string | undefined, isDone = false; !isDone; ) {
+  for (let last: string | undefined, isDone = false; !isDone;) {
     isDone = true
     for (const change of selection.compare(earlier, source.state, last)) {
       if (typeof change === 'string') continue
