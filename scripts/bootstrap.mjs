@@ -65,7 +65,10 @@ function pnpmCommand(...args) {
 /** Exits with a message if this Node.js is too old. */
 function requireNode() {
   const { node } = readManifest().engines
-  if (Number.parseInt(process.versions.node, 10) >= Number(node.replace('>=', ''))) return
+  const [majorMin, minorMin] = node.replace('>=', '').split('.').map(Number)
+  const [major, minor] = process.versions.node.split('.').map(Number)
+  const isNewEnough = major > majorMin || (major === majorMin && minor >= minorMin)
+  if (isNewEnough) return
 
   console.error(`Quorate needs Node ${node}; this is ${process.version}.`)
   process.exit(1)

@@ -26,10 +26,6 @@ test('a release has all tarballs, the Debian package, and a checksum of each', a
 
 test('a non-empty folder is rejected, so that releases do not mix', async () => is((await release()).end, 2))
 
-// Fastify would choose light-my-request 6.8, whose `cookie` dependency requires Node.js 22. Each package that
-// depends on Fastify therefore also depends on light-my-request 6.6. Overrides would not help, because npm
-// ignores them in dependencies.
-//
 // The server has ranges for @peculiar/asn1-schema and asn1js. They are peers of packages whose versions we do
 // not choose, so an exact version would conflict with their next release.
 for (const scopeFlag of ['--no-global', '--global']) {

@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19", "22", "24"]
+        node: ["26.9", "26"]
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --privileged --init --shm-size 2g
@@ -36,7 +36,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: npm start -- --once
       - run: node --import tsx --conditions=@quorate/source test/guides/laptop.long.test.ts
@@ -48,7 +48,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: node:20.19-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 2g
     steps:
       # test/upgrade builds the previous release from the history.
@@ -64,7 +64,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 240
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
       # Each night has its own seeds.

@@ -1,3 +1,3 @@
 export default {
-  test: { globals: true, testTimeout: 300_000, include: ['user-tests.js'], setupFiles: ['dispose.js'] },
+  test: { globals: true, testTimeout: 300_000, include: ['user-tests.js'] },
 }

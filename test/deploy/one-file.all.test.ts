@@ -139,7 +139,7 @@ test('the bundle loads no package that is planted in a nearby node_modules', asy
 
 test('an old Node.js gets advice instead of a SyntaxError', async () => {
   const name = `node-linux-${process.arch}`
-  for (const version of ['12.22.12', '18.20.4']) {
+  for (const version of ['12.22.12', '24.23.0']) {
     const folder = temporaryFolder('node')
     await run('npm', ['install', '--no-audit', '--no-fund', '--prefix', folder, `${name}@${version}`])
     const node = join(folder, 'node_modules', name, 'bin/node')

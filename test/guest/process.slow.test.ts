@@ -13,10 +13,7 @@ import { outcomeOf, type ProcessResult } from '../support/tools.ts'
 const onCorosync = clusterTest('a guest on Corosync')
 const script = 'test/support/programs/guest.ts'
 
-/** A worker does not inherit the TypeScript loader on every version of Node.js. */
-const inWorker = `
-  const entry = "import('tsx/esm/api').then(({ register }) => { register(); return import('./${script}') })"
-  new (require('node:worker_threads').Worker)(entry, { eval: true, argv: process.argv.slice(1) })`
+const inWorker = `new (require('node:worker_threads').Worker)('./${script}', { argv: process.argv.slice(1) })`
 
 /** Returns the arguments of `env`, which starts the script. */
 const command = (mode: string, args: readonly string[], isWorker = false): string[] => [

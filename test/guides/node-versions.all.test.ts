@@ -15,9 +15,7 @@ const test = clusterTest('versions of Node.js')
 
 const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const oldest = `${engines.node.replace('>=', '')}.0`
-
-/** 22.14 has libuv 1.49, which rejects a NUL in the name of an abstract socket. */
-const versions = [oldest, '22.14.0', 'latest']
+const versions = [oldest, 'latest']
 
 const binaries = temporaryFolder('node')
 const project = temporaryFolder('readme')

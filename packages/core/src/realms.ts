@@ -27,7 +27,7 @@ export const isBytes = (value: unknown): value is Uint8Array =>
   value instanceof Uint8Array || (mayBeForeign(value) && types.isUint8Array(value))
 
 export const isError = (value: unknown): value is Error =>
-  value instanceof Error || (mayBeForeign(value) && types.isNativeError(value))
+  value instanceof Error || (mayBeForeign(value) && Error.isError(value))
 
 /** The source text of a built-in class is the same in all realms, and no other class can have it. */
 const sourceOf = (type: unknown): string =>

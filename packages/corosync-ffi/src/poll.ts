@@ -4,6 +4,7 @@
 
 import { fstatSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
+import type { node } from 'koffi'
 import { libc } from './libc.ts'
 import { loadKoffi } from './library.ts'
 
@@ -17,11 +18,6 @@ export interface Watch {
 
   /** Stops the watch for good. Call this before you close the descriptor. */
   close(): void
-}
-
-/** An undocumented interface of koffi 3.3.4, declared here because koffi's own types for it are wrong. */
-interface KoffiPoll extends Omit<Watch, 'start'> {
-  start(options: { readable: boolean }, callback: () => void): void
 }
 
 const koffiPollOptions = { readable: true }
@@ -60,9 +56,7 @@ export function createWritableCheck(fd: number): () => boolean {
 
 /** Throws if `fd` is not open, in which case libuv would abort the whole process. */
 function checkOpen(fd: number): void {
-  // `bigint` avoids a Node.js bug: after a plain fstat of a socket, the next `fs.realpathSync` stops at the
-  // first symbolic link, which breaks the next import of a linked package.
-  fstatSync(fd, { bigint: true })
+  fstatSync(fd)
 }
 
 /** Returns a `struct pollfd { int fd; short events; short revents; }`. */
@@ -74,13 +68,13 @@ function encodePollfd(fd: number, events: number): Int32Array {
 }
 
 class LoopWatch implements Watch {
-  readonly #poll: KoffiPoll
+  readonly #poll: node.PollHandle
   readonly #onReadable: () => void
   #scheduledCallback: NodeJS.Immediate | undefined
 
   constructor(fd: number, onReadable: () => void) {
     this.#onReadable = onReadable
-    this.#poll = loadKoffi().node.poll(fd, koffiPollOptions, this.#scheduleCallback) as unknown as KoffiPoll
+    this.#poll = loadKoffi().node.poll(fd, koffiPollOptions, this.#scheduleCallback)
   }
 
   start(): void {

@@ -29,7 +29,7 @@ test('if nobody listens, sendUnixDatagram throws an error that names the socket 
   throws(() => sendUnixDatagram('@quorate-nobody', Buffer.from('x')), /ECONNREFUSED/)
 })
 
-/** An abstract name of maximum length. Node 20 pads shorter ones with NULs, which changes the name. */
+/** An abstract name of maximum length. */
 const name = `quorate-listener-test-${process.pid}`.padEnd(107, '-')
 
 async function listen(backlog: number): Promise<Server> {

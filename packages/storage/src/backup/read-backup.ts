@@ -6,7 +6,6 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, open, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
-import { types } from 'node:util'
 import { checkSignalOption, QuorateError } from '@quorate/core'
 import { otherBuildError } from '@quorate/core/internal/tools'
 import { privateFileMode } from '../disk.ts'
@@ -89,7 +88,7 @@ async function openSeekable(file: string, { signal }: LongWork): Promise<FileHan
 }
 
 function isSystemError(error: unknown): error is Error {
-  return types.isNativeError(error) && 'syscall' in error
+  return Error.isError(error) && 'syscall' in error
 }
 
 function malformedError(file: string, { message }: InvalidBackupError): QuorateError {

@@ -14,7 +14,7 @@ import {
   statSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { promisify, types } from 'node:util'
+import { promisify } from 'node:util'
 import { checkSignalOption, QuorateError, type Storage } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/internal/tools'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
@@ -181,7 +181,7 @@ function wouldOverwriteError(problem: string): QuorateError {
 function toRestoreError(path: string, error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'StorageFailed') return error
 
-  const rootCause = types.isNativeError(error.cause) ? error.cause : error
+  const rootCause = Error.isError(error.cause) ? error.cause : error
   const message =
     `${path} could not be written: ${rootCause.message}. ` +
     'Nothing was left there. Correct the cause, then restore again'

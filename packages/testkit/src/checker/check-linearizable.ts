@@ -61,7 +61,8 @@ export function checkLinearizable<State, Input, Output>(
 
   // All keys share one budget, so the shortest histories go first.
   const budget = { steps: 0, stepsMax }
-  const shortestFirst = [...groupByKey(history, model)].sort(([, a], [, b]) => a.length - b.length)
+  const byKey = Map.groupBy(history, ({ input }) => model.key?.(input))
+  const shortestFirst = [...byKey].sort(([, a], [, b]) => a.length - b.length)
   let firstUndecided: Linearizability | undefined
 
   for (const [key, operations] of shortestFirst) {
@@ -81,19 +82,4 @@ export function checkLinearizable<State, Input, Output>(
   }
 
   return firstUndecided ?? { verdict: 'ok', steps: budget.steps }
-}
-
-function groupByKey<State, Input, Output>(
-  history: readonly RecordedOperation<Input, Output>[],
-  model: Model<State, Input, Output>,
-) {
-  const groups = new Map<string | number | undefined, RecordedOperation<Input, Output>[]>()
-
-  for (const operation of history) {
-    const key = model.key?.(operation.input)
-    const group = groups.get(key) ?? []
-    group.push(operation)
-    groups.set(key, group)
-  }
-  return groups
 }

@@ -209,8 +209,7 @@ function warnAboutSecrets(crontab: string, io: Io): void {
 async function selectCrontabs(path: string, io: Io): Promise<string[]> {
   if (path === '-') return [path]
 
-  // The path may be a pipe. After a stat of a pipe without `bigint`, the next import can fail in Node.js 20.
-  const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+  const stats = statSync(path, { throwIfNoEntry: false })
   if (!stats?.isDirectory()) return [path]
 
   const names = await readdir(path)

@@ -127,13 +127,17 @@ for (const kind of ['set', 'map', 'array'] as const) {
 }
 
 test('commands on a Map keep the outcome that they have in the logs of earlier releases', () => {
-  const negateZero: Use = ({ map }) => (map as Map<string, unknown>).set('zero', 0).set('zero', -0).get('zero')
+  const negateZero: Use = ({ map }) =>
+    (map as Map<string, unknown>).set('zero', 0).set('zero', -0).get('zero')
 
   for (const location of ['state', 'table'] as const) {
     deepStrictEqual((runInReducer(negateZero, location) as { result: unknown }).result, 0)
     for (const name of ['getOrInsert', 'getOrInsertComputed']) {
- match(`${runInReducer(({ map }) => Reflect.get(map, name).call(map, 'a', () => 1), location)}`, 'Use has, get, set')
-}
+      match(
+        `${runInReducer(({ map }) => Reflect.get(map, name).call(map, 'a', () => 1), location)}`,
+        'Use has, get, set',
+      )
+    }
   }
 })
 

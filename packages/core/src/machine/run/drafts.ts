@@ -86,7 +86,8 @@ function createSafePrototype(draftPrototype: object): object {
   }
 
   for (const name of Object.getOwnPropertyNames(nativePrototype)) {
-    if (!Object.hasOwn(draftPrototype, name) || rejectedMethods.includes(name)) define(name, throwingStub(name))
+    const isSupported = Object.hasOwn(draftPrototype, name) && !rejectedMethods.includes(name)
+    if (!isSupported) define(name, throwingStub(name))
   }
   if (draftPrototype instanceof Map) define('set', keepSignOfZero(draftPrototype.set))
 

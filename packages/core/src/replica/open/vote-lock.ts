@@ -173,9 +173,8 @@ function socketName({ group, nodeid }: VoteName): string {
 }
 
 /**
- * Pads a name with spaces to the maximum length, so that it has the same address on every version of Node.js.
- * Node.js 20 pads a shorter name with NULs and later versions do not, which would let two replicas hold the
- * same vote. We cannot pad with NULs ourselves, because libuv 1.49 and 1.50 reject them.
+ * Pads a name with spaces to the maximum length. Every release must use the same address, or two replicas could
+ * hold the same vote during an upgrade.
  */
 function padName(name: string): string {
   return name + ' '.repeat(nameBytesMax - Buffer.byteLength(name))

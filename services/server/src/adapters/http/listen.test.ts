@@ -75,7 +75,8 @@ test('every server in the packages listens exclusively', () => {
   )
 })
 
-// Node.js 20 has a bug: after a `stat` of a socket, the next `require` of a linked package fails.
+// Early releases of Node.js 26 have a bug that rules them out: after a `stat` of a socket, the next `require` of a
+// linked package fails.
 test('symbolic links still resolve after a socket file was created or deleted', async () => {
   const folder = realpathSync(temporaryFolder('links'))
   const require = createRequire(import.meta.url)

@@ -4,13 +4,13 @@
 // listen on behalf of its workers and spread one port's connections across different nodes.
 
 import { once } from 'node:events'
-import { chmodSync, linkSync, mkdtempSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
+import { chmodSync, linkSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { type AddressInfo, connect, isIP, isIPv6, type Server } from 'node:net'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { phrase } from '../../service/cli-name.ts'
 
-/** The size of `sun_path` in unix(7), without the final NUL. Node.js 20 silently truncates a longer path. */
+/** The size of `sun_path` in unix(7), without the final NUL. */
 const pathBytesMax = process.platform === 'linux' ? 107 : 103
 
 /** The temporary path in `listenPrivately` is at most this much longer than the final one. */
@@ -60,11 +60,11 @@ export const isLoopback = (host: string): boolean =>
  * file, or another process may be listening there
  */
 export async function listenPrivately(server: Server, path: string): Promise<() => void> {
-  if (statSync(path, { bigint: true, throwIfNoEntry: false })?.isSocket()) {
+  if (statSync(path, { throwIfNoEntry: false })?.isSocket()) {
     // Two services on this host may have the same path by mistake. If the second replaced the socket of the
     // first, `quorate fenced` could reach the wrong group.
     if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
-    removeSocket(path)
+    rmSync(path, { force: true })
   }
 
   // `listen` creates the file with the process's umask, and other users could connect before a chmod(2). The
@@ -82,25 +82,12 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
     server.close()
     throw error
   } finally {
-    removeSocket(temporaryPath)
-    rmdirSync(folder)
+    rmSync(folder, { recursive: true })
   }
 
   return () => {
-    if (server.listening) removeSocket(path)
+    if (server.listening) rmSync(path, { force: true })
     server.close()
-  }
-}
-
-/**
- * Deletes a socket file, if it exists. `rmSync` would stat it first, and after a stat of a socket, Node.js 20
- * fails to follow symbolic links in its next import.
- */
-function removeSocket(path: string): void {
-  try {
-    unlinkSync(path)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }
 }
 

@@ -133,8 +133,9 @@ function wrapInLauncher(shebang: string, name: string, code: string, sourceMap: 
 import { createRequire } from 'module'
 import { fileURLToPath } from 'url'
 import { runInThisContext } from 'vm'
-if (parseInt(process.versions.node, 10) < 26) {
-  console.error('This build needs Node.js 26 or newer, but ' + process.execPath + ' is ' + process.version + ". Install a newer one, or Quorate's Debian package")
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 26 || (major === 26 && minor < 9)) {
+  console.error('This build needs Node.js 26.9 or newer, but ' + process.execPath + ' is ' + process.version + ". Install a newer one, or Quorate's Debian package")
   process.exit(1)
 }
 const path = fileURLToPath(import.meta.url)

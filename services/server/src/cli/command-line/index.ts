@@ -3,7 +3,6 @@
 
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
-import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
 import { exitCodeForSignal, exitCodes } from './exit-codes.ts'
 import type { Io } from './io.ts'
@@ -128,7 +127,7 @@ function reportError(error: unknown, command: AnyCommand, printError: CliOutput[
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.success : exitCodes.usage
 
   // Under jest, errors raised by Node.js itself are not instances of `Error`.
-  if (!(error instanceof Error || types.isNativeError(error))) throw error
+  if (!(error instanceof Error || Error.isError(error))) throw error
 
   if (error.message !== '') printError(`${error.message}\n`)
   if (error instanceof UsageError) printError(`${formatHelpHint(command)}\n`)

@@ -224,10 +224,8 @@ function rereadTlsFiles(options: ParsedOptions): TlsOptions | undefined {
 /** Returns the result of `read`, or `undefined` if it fails or the files cannot be read a second time. */
 function tryReread<Value>(paths: readonly (string | undefined)[], read: () => Value): Value | undefined {
   try {
-    // A pipe or a terminal can be read only once. For `bigint`, see `openStdout`.
-    const areRegularFiles = paths.every(
-      (path) => path === undefined || statSync(path, { bigint: true }).isFile(),
-    )
+    // A pipe or a terminal can be read only once.
+    const areRegularFiles = paths.every((path) => path === undefined || statSync(path).isFile())
     return areRegularFiles ? read() : undefined
   } catch {
     // A file may be missing or incomplete while being replaced. The client then reports its original failure.

@@ -42,9 +42,7 @@ export function formatFor<Data extends string | Uint8Array>(
  * partial writes, so a disk that fills up during the last write would go unnoticed.
  */
 export function openStdout(): Output {
-  // After a plain `stat` of a pipe, Node.js 20 stops resolving symbolic links in imports. The `bigint`
-  // variant avoids this because it uses a separate result buffer.
-  if (!fstatSync(stdoutFd, { bigint: true }).isFile()) return process.stdout
+  if (!fstatSync(stdoutFd).isFile()) return process.stdout
 
   return new Writable({
     write(chunk: Buffer, _, done) {

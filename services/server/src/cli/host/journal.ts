@@ -7,7 +7,6 @@ const stdoutFd = 1
 
 /** True if systemd has connected stdout to its journal. See `$JOURNAL_STREAM` in systemd.exec(5). */
 export function isJournal(): boolean {
-  // `bigint` works around a bug in Node.js 20 (see `openStdout`).
   const { dev, ino } = fstatSync(stdoutFd, { bigint: true })
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`
 }

@@ -99,11 +99,7 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
  * is already open, because an `EventSource` never reconnects after an error status.
  */
 function holdRequests(app: Routes): () => void {
-  let release = (): void => {}
-  const released = new Promise<void>((resolve) => {
-    release = resolve
-  })
-
+  const { promise: released, resolve: release } = Promise.withResolvers<void>()
   app.addHook('onRequest', () => released)
   return release
 }

@@ -53,8 +53,7 @@ function isBackup(path: string): boolean {
   if (path === stdinPath) return true
 
   try {
-    // `bigint` works around a bug in Node.js 20 (see `openStdout`).
-    const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+    const stats = statSync(path, { throwIfNoEntry: false })
     return stats !== undefined && !stats.isDirectory()
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
