@@ -33,12 +33,14 @@ export function limitGarbage(): void {
 }
 
 /**
- * V8 runs a major collection for every 64 MiB of new buffers, unless a minor one frees them first. That happens
- * at four times the capacity below, whose default in Node.js 24 is too large for it. Each few dozen large values
- * would then cost as much as marking the whole state. Earlier versions need no option, and later ones lack it.
+ * By default, V8 runs a major collection for every 64 MiB of new buffers, so each few dozen large values would cost
+ * as much as marking the whole state. With this option, buffers count as growth of the heap instead, and minor
+ * collections free most of them first. V8 prints an error for an option that it does not know.
  */
 function freeBuffersEarly(): void {
-  if (process.versions.node.startsWith('24.')) setFlagsFromString('--scavenger-max-new-space-capacity-mb=8')
+  if (process.versions.node.startsWith('26.')) {
+    setFlagsFromString('--external-memory-accounted-in-global-limit')
+  }
 }
 
 /** V8 applies the percentage to the data that survives its next major collection. */
