@@ -42,6 +42,23 @@ export function cutPart(chunk: Chunk, start: number, length = partLength): Chunk
   return chunk.subarray(start, end)
 }
 
+/** Takes all data that a stream has buffered. `read` returns only one push, which can be a few bytes. */
+export function readChunk(stream: Readable | null): Chunk {
+  const bufferedBytes = stream?.readableObjectMode === false ? stream.readableLength : 0
+  const first: Uint8Array | string = stream?.read() ?? ''
+  if (typeof first === 'string') return first
+
+  // Passing the length to `read` would raise the stream's high-water mark.
+  const pushes = [first]
+  let bytes = first.length
+  while (bytes < bufferedBytes) {
+    const next: Buffer = stream?.read()
+    pushes.push(next)
+    bytes += next.length
+  }
+  return pushes.length === 1 && Buffer.isBuffer(first) ? first : Buffer.concat(pushes)
+}
+
 export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
@@ -122,10 +139,7 @@ export class Parts extends Readable {
       return
     }
 
-    if (this.#chunkOffset === this.#chunk.length) {
-      const chunk: Uint8Array | string = this.#source?.read() ?? ''
-      this.#setChunk(typeof chunk === 'string' || Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk))
-    }
+    if (this.#chunkOffset === this.#chunk.length) this.#setChunk(readChunk(this.#source))
 
     const part = cutPart(this.#chunk, this.#chunkOffset)
     this.#chunkOffset += part.length

@@ -20,7 +20,7 @@ import type { Backpressure, Responder } from '../../overload/backpressure.ts'
 import type { CallMemory, Holder } from '../../overload/call-memory.ts'
 import { nameAdmitted } from '../../overload/clients.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
-import { cutPart, measureBytes } from '../../overload/parts.ts'
+import { cutPart, measureBytes, readChunk } from '../../overload/parts.ts'
 import { strict } from '../../service/schemas.ts'
 import type { OwnNames } from '../http/foreign-page.ts'
 import { idempotencyName, toIdempotency } from '../http/idempotency.ts'
@@ -363,7 +363,7 @@ export class WebSocketCall implements Peer, PartSource {
 
   /** Consumes the next part, reading from the stream if necessary. The part is empty if there is no data. */
   #takePart(): string | Buffer {
-    if (this.#isChunkSent) this.#setChunk(this.#stream?.read() ?? '')
+    if (this.#isChunkSent) this.#setChunk(readChunk(this.#stream))
 
     const part = cutPart(this.#chunk, this.#chunkOffset, partLengthMax)
     this.#chunkOffset += part.length
