@@ -1,6 +1,7 @@
 // If a process hangs (SIGSTOP), the memory of its node's daemon grows. Nothing becomes slower, so nobody
 // would notice. A replica on the same node warns about the process, even if it belongs to another group.
 
+import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
@@ -82,9 +83,10 @@ test('a process that hangs is reported with its pid and the size of its queue, a
     await sendUntilWarned()
 
     const { notice, pid, name, queued, text } = JSON.parse(warnings()[0]?.text ?? '')
-    equal([notice, pid, name], ['slow-consumer', consumer.pid, 'node'])
+    const processName = readFileSync(`/proc/${consumer.pid}/comm`, 'utf8').trim()
+    equal([notice, pid, name], ['slow-consumer', consumer.pid, processName])
     ok(queued > 1000, `queued: ${queued}`)
-    ok(text.startsWith(`Process ${consumer.pid} (node) on this node has ${queued} unread messages`), text)
+    ok(text.startsWith(`Process ${consumer.pid} (${name}) on this node has ${queued} unread messages`), text)
     equal(await listSlowConsumers(), [consumer.pid])
     is((await replica.perform({ type: 'write', key: 'a/x', id: 1 }, hangLimitMs)).became, 'ok')
   })
