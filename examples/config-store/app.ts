@@ -18,8 +18,8 @@ interface AppOptions extends Pick<ReplicaOptions, 'transport' | 'voters' | 'stor
 /** Starts one node of the store. Dispose of the result to stop it. */
 export async function openApp({ map, port, ...replicaOptions }: AppOptions) {
   const replica = await openReplica({ machine, group: 'config-store', ...replicaOptions })
-  const sharedSettings = await shareSettings(replica, map)
 
+  // Add the listeners before the next `await`, or they could miss the first events.
   const log = (message: string) => console.log(`Node ${replica.status.self.nodeid} ${message}`)
   replica.subscribe(
     ({ settings }) => settings.valueBytesMax,
@@ -28,6 +28,7 @@ export async function openApp({ map, port, ...replicaOptions }: AppOptions) {
   replica.on('view', ({ members }) => log(`sees the nodes ${members.map(({ nodeid }) => nodeid).join(', ')}`))
   replica.on('transfer', ({ bytes, donor }) => log(`has fetched ${bytes} bytes of state from node ${donor}`))
 
+  const sharedSettings = await shareSettings(replica, map)
   const server = createStoreServer(replica)
   await once(server.listen(port, '127.0.0.1'), 'listening')
   log(`listens on http://127.0.0.1:${(server.address() as AddressInfo).port}`)
