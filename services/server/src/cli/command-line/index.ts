@@ -156,7 +156,7 @@ function rejectEmptyValues(command: AnyCommand): void {
   }
 }
 
-function emptyValueError(name: string): UsageError {
+export function emptyValueError(name: string): UsageError {
   return new UsageError(`${name} is empty. Is a shell variable unset?`)
 }
 

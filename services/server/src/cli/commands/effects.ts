@@ -2,7 +2,7 @@
 
 import type { EffectInfo } from '@quorate/client'
 import { formatRoughDuration } from '@quorate/client/base'
-import { type Command, table } from '../command-line/index.ts'
+import { type Command, emptyValueError, table } from '../command-line/index.ts'
 import { GroupClient } from './group-client.ts'
 import { type OutputOptions, type Shell, withClient } from './shell.ts'
 
@@ -21,9 +21,10 @@ export function addEffectsCommand(cli: Command, shell: Shell): void {
     .argument('[text]', 'list only those whose key contains this text')
     .option('--json', 'print the effects as JSON, with their inputs')
     .addHelpText('after', effectsHelp)
-    .action((search, options, command) =>
-      withClient(GroupClient, command, shell, (client) => printEffects(client, search, options, shell)),
-    )
+    .action((search, options, command) => {
+      if (search === '') throw emptyValueError('<text>')
+      return withClient(GroupClient, command, shell, (client) => printEffects(client, search, options, shell))
+    })
 
   shell.addConnectionOptions(subcommand)
 }
