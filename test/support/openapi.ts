@@ -140,6 +140,7 @@ const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const samplesByField: Readonly<Record<string, string>> = {
   cron: '0 2 * * *',
   timeZone: 'UTC',
+  directory: '/srv',
   publicKey: `${publicKey.export({ type: 'spki', format: 'pem' })}`,
   keyBase64: '/w==',
   leaseOwner: 'ann',

@@ -99,6 +99,7 @@ const companions: Readonly<Record<string, readonly string[]>> = {
   'lock run --permits <n>': ['--of=999999999'],
   'lock run --of <m>': ['--permits=1'],
   'node drain --timeout <duration>': ['3'],
+  'job import <file>': ['--system'],
   'job add --time-zone <zone>': ['--cron=0 2 * * *'],
 }
 
