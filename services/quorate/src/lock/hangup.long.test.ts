@@ -29,7 +29,7 @@ const direct = [process.execPath, ...process.execArgv, main].join(' ')
 /** The CLI as the Debian package installs it. */
 const packaged = join(root, 'quorate')
 const launcher = readFileSync(new URL('../../../../debian/bin/quorate', import.meta.url), 'utf8')
-writeFileSync(packaged, launcher.replace(/\/usr\/lib.*main\.js/s, direct), { mode: 0o755 })
+writeFileSync(packaged, launcher.replace(/\/usr\/lib.*main\.cjs/s, direct), { mode: 0o755 })
 
 function hasExited(pid: string): boolean {
   try {
