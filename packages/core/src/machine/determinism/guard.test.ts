@@ -65,7 +65,7 @@ const forbiddenGlobals: readonly (readonly [() => unknown, RegExp])[] = [
   [() => new Intl.DateTimeFormat(), /Intl\.DateTimeFormat .*locale/],
 ]
 
-/** Node.js has Temporal since version 26. */
+/** Node.js can be built without Temporal. */
 const { Temporal } = globalThis as {
   readonly Temporal?: {
     readonly Now: { instant(): unknown; timeZoneId(): unknown }

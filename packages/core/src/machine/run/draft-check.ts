@@ -1,6 +1,6 @@
 // Inspects an immer draft while it is still open, mainly to reject values that immer cannot finish safely.
 //
-// To finish a draft, immer visits every hole of a sparse array and recurses into every level of a new object.
+// immer visits every hole of a sparse array, and its `current` recurses into every level of a new object.
 // A client that controls an index or a path could therefore keep it busy for minutes, or exhaust the stack
 // and stop the replica. All other validation happens on the finished state, in state-check.ts.
 

@@ -33,6 +33,7 @@ const argumentLists: readonly ((value: Sample) => unknown[])[] = [
   () => ['z', { n: 3 }],
   () => [new Set(['c'])],
   () => [new Set(['a'])],
+  () => [{ size: Number.POSITIVE_INFINITY, has: () => true, keys: () => [].values() }],
   ({ other }) => [other],
   ({ map }) => [map],
   () => [(item: unknown) => item !== 'a'],

@@ -33,6 +33,17 @@ const quorateBrand = Symbol.for('quorate.immer')
 /** The only item that native code finds in a draft. As a symbol, it makes cloning or storing a draft fail. */
 const poison = Symbol('draft')
 
+/** These only read their set, so they can run on a copy. immer's versions ignore the `has` of their argument. */
+const setOperations = [
+  'union',
+  'intersection',
+  'difference',
+  'symmetricDifference',
+  'isSubsetOf',
+  'isSupersetOf',
+  'isDisjointFrom',
+]
+
 /** These fail a command in earlier releases, so they must do the same when a log is replayed. */
 const rejectedMethods = ['getOrInsert', 'getOrInsertComputed']
 
@@ -77,7 +88,7 @@ function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void
   })
 }
 
-/** Extends immer's prototype with a stub for every native method that immer does not override. */
+/** Extends immer's prototype with a replacement for every native method that immer lacks or gets wrong. */
 function createSafePrototype(draftPrototype: object): object {
   const nativePrototype = Object.getPrototypeOf(draftPrototype)
   const safePrototype = Object.create(draftPrototype)
@@ -87,11 +98,18 @@ function createSafePrototype(draftPrototype: object): object {
 
   for (const name of Object.getOwnPropertyNames(nativePrototype)) {
     const isSupported = Object.hasOwn(draftPrototype, name) && !rejectedMethods.includes(name)
-    if (!isSupported) define(name, throwingStub(name))
+    if (setOperations.includes(name)) define(name, delegateToCopy(nativePrototype[name]))
+    else if (!isSupported) define(name, throwingStub(name))
   }
   if (draftPrototype instanceof Map) define('set', keepSignOfZero(draftPrototype.set))
 
   return safePrototype
+}
+
+function delegateToCopy(nativeMethod: Method): Method {
+  return function (this: Set<unknown>, ...args) {
+    return nativeMethod.apply(new Set(this), args)
+  }
 }
 
 /** In the logs of earlier releases, replacing 0 with -0 changes nothing, and the state's digest includes the sign. */
