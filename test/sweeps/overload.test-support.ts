@@ -16,7 +16,7 @@ const liveHeapMb = 90
 /** `limitGarbage` lets a heap of this size grow to 1.5 times its live data, which includes the calls. */
 const heapGrowthMb = 1.5 * (liveHeapMb + callMemoryMb) - liveHeapMb
 
-/** V8 collects dead buffers only after the memory outside the heap has grown by 64 MB. */
+/** Dead buffers wait for a minor collection, which V8 runs for every 64 MB of new ones. */
 const bufferGrowthMb = callMemoryMb + 64
 
 /** How much the node's memory may grow during a single attack. */

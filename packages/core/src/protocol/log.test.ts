@@ -38,31 +38,33 @@ test('the memory of a forgotten payload is released, even if only a few are forg
   assert.is(log.bytes, 1024)
 })
 
-test('short entries do not retain the buffers that they arrived in', () => {
-  const log = new Log()
-  const fields = { origin: 1 as Incarnation, session: 1, first: 1, count: 1, lowest: 1, timeMs: 0 }
-  const bodyAt = (index: number) =>
-    ({ type: 'commands', ...fields, commands: new Uint8Array(100).fill(index) }) as const
+for (const length of [100, 5000]) {
+  test(`entries of ${length} bytes do not retain the buffers that they arrived in`, () => {
+    const log = new Log()
+    const fields = { origin: 1 as Incarnation, session: 1, first: 1, count: 1, lowest: 1, timeMs: 0 }
+    const bodyAt = (index: number) =>
+      ({ type: 'commands', ...fields, commands: new Uint8Array(length).fill(index) }) as const
 
-  for (let index = 1; index <= 1000; index++) {
-    const encoded = encodeBody(bodyAt(index))
+    for (let index = 1; index <= 1000; index++) {
+      const encoded = encodeBody(bodyAt(index))
 
-    // Mimics a message that is a slice of Node's 8 KiB buffer pool.
-    const payload = new Uint8Array(8192).subarray(0, encoded.length)
-    payload.set(encoded)
-    log.append(decodeBody(payload) as EntryBody, payload)
-  }
+      // Mimics a message that is a slice of Node's buffer pool.
+      const payload = new Uint8Array(Buffer.poolSize).subarray(0, encoded.length)
+      payload.set(encoded)
+      log.append(decodeBody(payload) as EntryBody, payload)
+    }
 
-  const entries = log.slice(0, 1000)
-  const buffers = new Set(
-    entries.flatMap(({ body, payload }) => [payload.buffer, (body as CommandsBody).commands.buffer]),
-  )
-  assert.ok([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0) < 1.5 * log.bytes)
+    const entries = log.slice(0, 1000)
+    const buffers = new Set(
+      entries.flatMap(({ body, payload }) => [payload.buffer, (body as CommandsBody).commands.buffer]),
+    )
+    assert.ok([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0) < 1.5 * log.bytes)
 
-  for (const [offset, { body, payload }] of entries.entries()) {
-    assert.equal([body, payload], [bodyAt(offset + 1), encodeBody(bodyAt(offset + 1))])
-  }
-})
+    for (const [offset, { body, payload }] of entries.entries()) {
+      assert.equal([body, payload], [bodyAt(offset + 1), encodeBody(bodyAt(offset + 1))])
+    }
+  })
+}
 
 test('entries keep their index while earlier ones are forgotten one by one', () => {
   const log = new Log()

@@ -31,8 +31,8 @@ export const emptyLogStart: LogStart = { ...beginning, versions: noVersions }
 /** Size of the blocks that short payloads are copied into. */
 const blockBytes = 32 * 1024
 
-/** Longer payloads are not copied, because they would often leave the end of a block unused. */
-const copiedBytesMax = blockBytes / 8
+/** A longer copy gets its own buffer, because it would often leave the end of a block unused. */
+const sharedBytesMax = blockBytes / 8
 
 export class Log {
   #start: LogStart
@@ -150,6 +150,8 @@ export class Log {
   }
 
   #allocate(length: number): Uint8Array {
+    if (length > sharedBytesMax) return new Uint8Array(length)
+
     if (this.#blockOffset + length > this.#block.length) {
       this.#block = new Uint8Array(blockBytes)
       this.#blockOffset = 0
@@ -170,7 +172,7 @@ export class Log {
  * is would keep kilobytes of garbage alive, which no memory limit accounts for.
  */
 function shouldCopy(payload: Uint8Array): boolean {
-  return payload.length <= copiedBytesMax && payload.buffer.byteLength > 2 * payload.length
+  return payload.length <= Buffer.poolSize / 2 && payload.buffer.byteLength > 2 * payload.length
 }
 
 export function sumPayloadBytes(entries: readonly Entry[]): number {

@@ -244,10 +244,9 @@ export class Exchange implements Holder {
 
     const previous = this.#chunks.at(-1)
     if (previous !== undefined && previous.length + chunk.length < mergedChunkBytes) {
-      this.#chunks[this.#chunks.length - 1] = Buffer.concat([previous, chunk])
+      this.#chunks[this.#chunks.length - 1] = copyChunks(previous, chunk)
     } else {
-      // Copy the chunk, which would otherwise retain all the bytes that arrived with it.
-      this.#chunks.push(Buffer.concat([chunk]))
+      this.#chunks.push(copyChunks(chunk))
     }
     this.#chunkBytes += chunk.length
     this.#reportMemory()
@@ -424,4 +423,12 @@ export class ExchangePeer implements RpcPeer {
   onReserved(): void {
     this.client.stopCountingOverhead()
   }
+}
+
+/** A chunk would retain all the bytes that arrived with it, and the result of `concat` a whole buffer pool. */
+function copyChunks(first: Buffer, second?: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(first.length + (second?.length ?? 0))
+  first.copy(copy)
+  second?.copy(copy, first.length)
+  return copy
 }

@@ -44,7 +44,7 @@ export class Outbox {
    * Payload of the client's latest ping; `null` once its pong is sent. Earlier pings need no pong of their
    * own (RFC 6455, section 5.5.3).
    */
-  #pendingPong: Buffer | null = null
+  #pendingPong: Uint8Array | null = null
 
   /** Total length of all parts sent so far. */
   #sentLength = 0
@@ -66,7 +66,7 @@ export class Outbox {
     socket.on('drain', () => this.#flushSoon())
     webSocket.on('ping', (data) => {
       // Copy the payload, which would otherwise retain all the bytes that arrived with it.
-      this.#pendingPong = Buffer.from(data)
+      this.#pendingPong = new Uint8Array(data)
       this.#flushSoon()
     })
     webSocket.on('pong', (data) => {
