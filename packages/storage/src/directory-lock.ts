@@ -8,7 +8,7 @@
 // the folder can take it.
 
 import { readdirSync, renameSync } from 'node:fs'
-import { unlink } from 'node:fs/promises'
+import { rm, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -108,20 +108,9 @@ async function sweepSockets(folder: string, ownName: SocketName): Promise<Socket
 
     const path = join(folder, name)
     if (await isListening(path)) return name
-    await deleteStaleSocket(path)
+    await rm(path, { force: true })
   }
   return undefined
-}
-
-/**
- * Uses `unlink` because `rm` calls `stat` first, which triggers a Node.js bug: after a `stat` of a socket,
- * the next `require` of a linked package fails (see `statValues` in `fs.realpathSync`).
- */
-function deleteStaleSocket(path: string): Promise<void> {
-  return unlink(path).catch((error: NodeJS.ErrnoException) => {
-    // Another process may have deleted it first.
-    if (error.code !== 'ENOENT') throw error
-  })
 }
 
 function isListening(socketPath: string): Promise<boolean> {

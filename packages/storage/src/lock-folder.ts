@@ -60,8 +60,7 @@ export function allowAllUsers(socketPath: string): void {
 
   const fd = openSync(socketPath, openPathOnly | constants.O_NOFOLLOW)
   try {
-    // `bigint` avoids the Node.js bug that is described at `deleteStaleSocket` in directory-lock.ts.
-    const stats = fstatSync(fd, { bigint: true })
+    const stats = fstatSync(fd)
     if (!stats.isSocket()) throw new Error('another process has replaced the socket of its lock')
 
     chmodSync(`/proc/self/fd/${fd}`, worldAccessibleMode)

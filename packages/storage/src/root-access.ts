@@ -3,13 +3,13 @@
 // that root creates.
 
 import {
-  type BigIntStats,
   constants,
   existsSync,
   lstatSync,
   readdirSync,
   readFileSync,
   realpathSync,
+  type Stats,
   statSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -39,10 +39,10 @@ export function checkPathForRoot(path: string, hint: string): void {
 
     // If the folder is a link, the link and the whole path to its target must belong to root.
     const link = lstatSync(folder)
-    const target = statSync(folder, { bigint: true })
+    const target = statSync(folder)
     checkOwner(folder, link.uid, hint)
-    checkOwner(folder, Number(target.uid), hint)
-    if ((Number(target.mode) & stickyBit) === 0) checkWriters(folder, target, hint)
+    checkOwner(folder, target.uid, hint)
+    if ((target.mode & stickyBit) === 0) checkWriters(folder, target, hint)
     if (link.isSymbolicLink()) checkPathForRoot(realpathSync(folder), hint)
   }
 }
@@ -71,21 +71,19 @@ export function mapsOneOrdinaryUser(uidMap: string): boolean {
 
 /** Checks each folder before it enters it, and follows no link. */
 function checkContents(folder: string, hint: string): void {
-  checkWriters(folder, statSync(folder, { bigint: true }), hint)
+  checkWriters(folder, statSync(folder), hint)
 
   for (const name of readdirSync(folder)) {
     const path = join(folder, name)
-
-    // `bigint` avoids the Node.js bug that is described at `deleteStaleSocket` in directory-lock.ts.
-    const stats = lstatSync(path, { bigint: true })
-    checkOwner(path, Number(stats.uid), hint)
+    const stats = lstatSync(path)
+    checkOwner(path, stats.uid, hint)
     if (stats.isDirectory()) checkContents(path, hint)
   }
 }
 
-function checkWriters(path: string, { mode, gid }: BigIntStats, hint: string): void {
-  const otherWriters = Number(gid) === rootGid ? constants.S_IWOTH : constants.S_IWOTH | constants.S_IWGRP
-  if ((Number(mode) & otherWriters) === 0) return
+function checkWriters(path: string, { mode, gid }: Stats, hint: string): void {
+  const otherWriters = gid === rootGid ? constants.S_IWOTH : constants.S_IWOTH | constants.S_IWGRP
+  if ((mode & otherWriters) === 0) return
 
   throw new QuorateError(
     'BadOption',
