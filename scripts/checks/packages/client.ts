@@ -33,7 +33,7 @@ export async function checkClient(tarballs: readonly string[], workspace: string
 
   writeFileSync(join(project, 'main.ts'), source)
   // A browser project does not have Node's types.
-  const options = ['--noEmit', '--strict', '--module', 'preserve', '--lib', 'es2025,dom', '--types', '']
+  const options = ['--noEmit', '--strict', '--module', 'preserve', '--lib', 'es2023,dom', '--types', '']
   await run(tool('tsc'), [...options, 'main.ts'], project)
 
   for (const bundle of [await bundleWithEsbuild(project), await bundleWithVite(project)]) {

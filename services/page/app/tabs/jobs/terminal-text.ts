@@ -76,11 +76,15 @@ export function splitOutput(output: string, search: string): Piece[] {
 function findMatches(text: string, search: string): Match[] {
   if (search === '') return []
 
-  const pattern = new RegExp(RegExp.escape(search), 'gi')
+  const pattern = new RegExp(escapeRegExp(search), 'gi')
   return [...text.matchAll(pattern)].map((match) => ({
     start: match.index,
     end: match.index + match[0].length,
   }))
+}
+
+function escapeRegExp(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
 }
 
 function toCssColour(rgb: string | null): string | null {
