@@ -556,9 +556,6 @@ importers:
       diff:
         specifier: 10.0.1
         version: 10.0.1
-      tsx:
-        specifier: 4.23.18
-        version: 4.23.18
       yaml:
         specifier: 2.9.1
         version: 2.9.1

@@ -42,8 +42,6 @@ async function writeChunks(folder: string): Promise<void> {
       target: 'node26',
       license: { fileName: 'licenses.md' },
       rolldownOptions: {
-        // Leave out tsx: the package has its own Node.js, and only older versions need tsx.
-        external: ['tsx/esm/api'],
         output: {
           format: 'cjs',
           exports: 'named',

@@ -1,7 +1,7 @@
 // Tests that need the Debian package's own Node.js, and the CLI as the package bundles it.
 
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { test } from 'uvu'
 import { is, match, ok } from 'uvu/assert'
 import { buildProgram } from '../../scripts/build-deb.ts'
@@ -52,6 +52,21 @@ test("the bundle imports a user's machine, and a larger stack replays a deep rec
 
   match((await outcomeOf(node, [...fromSource, ...replay])).errors, 'node --stack-size=')
   match(await run(node, [...fromSource, '--stack-size=6000', ...replay]), '"total": 20000')
+})
+
+test("the bundle loads an enum with the tsx of the user's project, and otherwise names the cause", async () => {
+  const storage = temporaryFolder('storage')
+  await writeLog(storage, 1)
+  const project = temporaryFolder('project')
+  const module = join(project, 'machine.mts')
+  writeFileSync(module, 'enum Colour { red }\nthrow new Error(Colour[0])')
+  const replay = () =>
+    outcomeOf('env', ['-u', 'NODE_PATH', node, main, 'replay', storage, '--machine', module])
+
+  match((await replay()).errors, /could not be loaded: .*enum/s)
+
+  symlinkSync(resolve('node_modules'), join(project, 'node_modules'))
+  match((await replay()).errors, 'could not be loaded: red')
 })
 
 /** Commits one command that recurses this deeply, in a process with enough stack. */

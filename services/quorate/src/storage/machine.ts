@@ -5,7 +5,7 @@
 
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { extname, resolve } from 'node:path'
+import { extname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
@@ -73,12 +73,7 @@ async function importCoreTools(path: string): Promise<CoreTools> {
 async function importUserModule(path: string): Promise<ModuleExports> {
   if (!existsSync(path)) throw new Error(`--machine: ${path} does not exist.`)
 
-  // Node.js loads TypeScript natively from 22.18 on. Older versions need tsx.
-  const { typescript } = process.features as { readonly typescript?: string | false }
-  if (!typescript && ['.ts', '.mts'].includes(extname(path))) {
-    const { register } = await import('tsx/esm/api')
-    register()
-  }
+  if (['.ts', '.mts'].includes(extname(path))) registerTsx(path)
 
   try {
     return await import(pathToFileURL(path).href)
@@ -86,6 +81,13 @@ async function importUserModule(path: string): Promise<ModuleExports> {
     const explanation = explainImportFailure(error as Error)
     throw new Error(`--machine: ${path} could not be loaded: ${explanation}`, { cause: error })
   }
+}
+
+/** Uses the project's tsx, if it has one. Node.js alone rejects an enum, for example. */
+function registerTsx(path: string): void {
+  const loadFromProject = createRequire(path)
+  const hasTsx = loadFromProject.resolve.paths('tsx')?.some((folder) => existsSync(join(folder, 'tsx')))
+  if (hasTsx) loadFromProject('tsx/esm/api').register()
 }
 
 function explainImportFailure({ message }: Error): string {
