@@ -1,4 +1,4 @@
-// Runs the README's tests on real daemons, on a minimal Debian 13 with its own Node.js, and without Corosync
+// Runs the README's tests on real daemons, on a minimal Debian 13 with only our Node.js, and without Corosync
 // or `ip`. The system is mounted read-only, so the run fails if it tries to install anything.
 
 import { chmodSync, copyFileSync } from 'node:fs'
@@ -33,13 +33,14 @@ const enterScript = `
 test.before(async () => {
   await run('mmdebstrap', [
     '--variant=apt',
-    '--include=nodejs,mount',
+    '--include=libatomic1,mount',
     '--dpkgopt=force-unsafe-io',
     'trixie',
     system,
   ])
 
   chmodSync(system, 0o755)
+  copyFileSync(process.execPath, join(system, 'usr/bin/node'))
   copyFileSync('/etc/hosts', join(system, 'etc/hosts'))
 })
 

@@ -1,6 +1,6 @@
 // Lets a test that runs as root continue as another user, who may not be able to load the sources.
 //
-// Debian 13's Node.js disables `process.setuid` and its relatives, because io_uring would keep root's
+// A distribution's Node.js may disable `process.setuid` and its relatives, because io_uring would keep root's
 // privileges. No test depends on that, so these functions call the C library.
 
 import { Library } from '@quorate/corosync-ffi'

@@ -32,7 +32,7 @@ test('the diagnostic commands of incidents.md work', () => runPage(incidentsPage
 test('systemd restarts a service that hangs, which then catches up', async () => {
   const before = await pidOf(2)
 
-  await host(2).run(`kill -STOP ${before}`)
+  await host(2).run('systemctl kill --kill-whom=main --signal=STOP quorate')
   // systemd reports pid 0 while the service is not running.
   await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'another process')
   await host(2).run('systemctl start quorate')
@@ -84,7 +84,7 @@ test('a node that restarts without a majority offers TLS again', async () => {
   await Promise.all([host(2).powerOff(), host(3).powerOff()])
   const before = await pidOf(1)
 
-  await host(1).run(`kill -KILL ${before}`)
+  await host(1).run('systemctl kill --kill-whom=main --signal=KILL quorate')
   await waitUntil(async () => !['0', before].includes(await pidOf(1)), 'another process')
   await untilSecure(1)
 })

@@ -2,7 +2,7 @@
 
 import { is, match } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
-import { countProcesses, host, hostSuite, hosts, pidOf, putJob, runJob } from './set-up.ts'
+import { countProcesses, host, hostSuite, hosts, putJob, runJob } from './set-up.ts'
 
 const test = hostSuite('jobs')
 
@@ -77,11 +77,11 @@ test('commands die with the service or the privileged process, and none start wh
   // The hidden job reads its own output. This must not hold up others.
   is((await runJob('true', { nodes: 'every' }))[0], 0)
 
-  await host(2).run(`kill -KILL ${await pidOf(2)}`)
+  await host(2).run('systemctl kill --kill-whom=main --signal=KILL quorate')
   await waitForHiddenCommands(2)
 
   await host(3).run(`systemctl stop quorate-privileged.socket
-    kill -KILL $(systemctl show --property=MainPID --value 'quorate-privileged@*')`)
+    systemctl kill --kill-whom=main --signal=KILL 'quorate-privileged@*'`)
   await waitForHiddenCommands(1)
 
   const waitForJobHosts = (names: string): Promise<void> =>

@@ -25,8 +25,8 @@ const configureScript = `
  * a network.
  */
 const downloadScript = `
-  APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser pcs pacemaker pacemaker-cli-utils \\
-    corosync-qdevice corosync-qnetd`
+  APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser libatomic1 pcs pacemaker \\
+    pacemaker-cli-utils corosync-qdevice corosync-qnetd`
 
 /**
  * Installs Debian 12 into the empty folder `path`.
