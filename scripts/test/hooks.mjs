@@ -30,6 +30,8 @@ const runMark = process.env['QUORATE_TEST_RUN']?.split('/').at(-1)
 export const isTestFile = runMark?.startsWith(`${process.ppid}-`)
 
 export function resolve(specifier, context, next) {
+  // `require.resolve` must find the real files, for example when a test builds a service.
+  if (!context.conditions.includes('import')) return next(specifier, context)
   if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
 
   const resolved = next(specifier, context) // Fails if the package has no such export.
