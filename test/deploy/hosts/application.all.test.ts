@@ -47,7 +47,7 @@ test('the application runs as its own user, next to a sandboxed Corosync', async
     target.write('/usr/bin/node', readFileSync(process.execPath))
     target.write('/opt/shop/main.js', bundle)
     target.write('/opt/shop/package.json', '{ "type": "module" }')
-    await target.run(`chmod +x /usr/bin/node; apt install corosync
+    await target.run(`chmod +x /usr/bin/node; apt install corosync libatomic1
       useradd --system shop; groupadd --system quorate-corosync`)
     target.write('/etc/corosync/corosync.conf', corosyncConf)
     target.write('/etc/corosync/uidgid.d/shop', 'uidgid {\n  uid: shop\n}\n')
