@@ -8,8 +8,8 @@ const [, , file] = process.argv
 const options = {
   strict: true,
   module: ts.ModuleKind.NodeNext,
-  target: ts.ScriptTarget.ES2025,
-  lib: ['lib.es2025.d.ts'],
+  target: ts.ScriptTarget.ES2024,
+  lib: ['lib.es2024.d.ts'],
 }
 const program = ts.createProgram([file], options)
 const checker = program.getTypeChecker()

@@ -49,15 +49,16 @@ function createPackage(sources: Sources, installed: string): string {
   writeFileSync(preparePath('package.json'), JSON.stringify({ type: 'module', dependencies }))
 
   const compilerOptions = {
+    ...JSON.parse(read('tsconfig.base.json')).compilerOptions,
+    // The oldest compiler that we try knows no later edition.
+    target: 'ES2024',
+    lib: ['ES2024'],
     composite: true,
     emitDeclarationOnly: true,
     noUnusedLocals: false,
     outDir: 'dist',
   }
-  writeFileSync(
-    preparePath('tsconfig.json'),
-    JSON.stringify({ extends: join(root, 'tsconfig.base.json'), compilerOptions }),
-  )
+  writeFileSync(preparePath('tsconfig.json'), JSON.stringify({ compilerOptions }))
 
   return folder
 }
