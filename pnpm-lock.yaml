@@ -33,9 +33,6 @@ importers:
       '@commander-js/extra-typings':
         specifier: 15.1.0
         version: 15.1.0(commander@15.1.0)
-      '@exodus/bytes':
-        specifier: 1.16.0
-        version: 1.16.0
       '@fastify/cors':
         specifier: 11.4.3
         version: 11.4.3
@@ -93,6 +90,9 @@ importers:
       '@quorate/util':
         specifier: workspace:*
         version: link:packages/util
+      '@scure/base':
+        specifier: 2.5.1
+        version: 2.5.1
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0
@@ -116,7 +116,7 @@ importers:
         version: 5.12.10
       fastify-type-provider-zod:
         specifier: 7.0.0
-        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4)
+        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3)
       find-my-way:
         specifier: ^9.11.0
         version: 9.11.0
@@ -287,8 +287,8 @@ importers:
         specifier: 5.1.2
         version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1))
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   packages/cmap-config:
     dependencies:
@@ -404,15 +404,15 @@ importers:
 
   services/client:
     dependencies:
-      '@exodus/bytes':
-        specifier: 1.16.0
-        version: 1.16.0
       '@quorate/lease':
         specifier: workspace:*
         version: link:../../packages/lease
       '@quorate/util':
         specifier: workspace:*
         version: link:../../packages/util
+      '@scure/base':
+        specifier: 2.5.1
+        version: 2.5.1
       eventsource-parser:
         specifier: 4.1.5
         version: 4.1.5
@@ -442,8 +442,8 @@ importers:
         version: 15.1.3
     devDependencies:
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   services/locks:
     dependencies:
@@ -464,8 +464,8 @@ importers:
         version: 15.1.3
     devDependencies:
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   services/page:
     devDependencies:
@@ -561,8 +561,8 @@ importers:
         version: 2.9.1
     devDependencies:
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   services/server:
     dependencies:
@@ -574,7 +574,7 @@ importers:
         version: 11.4.3
       '@fastify/swagger':
         specifier: 9.10.0
-        version: 9.10.0(supports-color@7.2.0)
+        version: 9.10.0(supports-color@10.2.2)
       '@peculiar/asn1-schema':
         specifier: ^3.3.1
         version: 3.3.1(asn1js@4.1.0)
@@ -616,7 +616,7 @@ importers:
         version: 5.12.10
       fastify-type-provider-zod:
         specifier: 7.0.0
-        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@7.2.0))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4)
+        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3)
       find-my-way:
         specifier: ^9.11.0
         version: 9.11.0
@@ -646,8 +646,8 @@ importers:
         specifier: 0.28.2
         version: 0.28.2
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   services/store:
     dependencies:
@@ -668,8 +668,8 @@ importers:
         version: 8.8.1
     devDependencies:
       zod:
-        specifier: 4.7.4
-        version: 4.7.4
+        specifier: 4.7.3
+        version: 4.7.3
 
   test/support: {}
 
@@ -962,15 +962,6 @@ packages:
     engines: {node: '>=18'}
     cpu: [x64]
     os: [win32]
-
-  '@exodus/bytes@1.16.0':
-    resolution: {integrity: sha512-IcpW84uEn3N7ETtNZMlxKhfl6Pec8rUNGOTBtWbK1FKhJxIFAptZyVrvVRVBimAJxJCgc3PxepxkdWWG4DVzfA==}
-    engines: {node: ^20.19.0 || ^22.12.0 || >=24.0.0}
-    peerDependencies:
-      '@noble/hashes': ^1.8.0 || ^2.0.0
-    peerDependenciesMeta:
-      '@noble/hashes':
-        optional: true
 
   '@fastify/ajv-compiler@4.0.9':
     resolution: {integrity: sha512-r7l+tGli5qCwRda9RUxpm97PweKFAQQtSNjqSPaArN6Jhz0iEm1K1Gd+e07WeccEqZtR3UpYS3sQ4kA4U0UBrQ==}
@@ -1664,6 +1655,9 @@ packages:
 
   '@rolldown/pluginutils@1.1.2':
     resolution: {integrity: sha512-9r1cDtD0TxNBF9lVoW3Xj29xy+K+6581w4SN++wpqCDp+PG7i6hL1iU6H3pxy0ULkApALahn4s8uvN/AsKAIWA==}
+
+  '@scure/base@2.5.1':
+    resolution: {integrity: sha512-pi38Cjk4fPUzffos11L3gf7w5WQMcY1PUG96T7FNb7OOdUxpvJaKg/SCSU/O8xaDqoJdcfDj1w3bz75wYW6fqQ==}
 
   '@sindresorhus/is@4.6.0':
     resolution: {integrity: sha512-t09vSN3MdfsyCHoFcTRCH/iUtG7OJ0CsjzB8cjAmKc/va/kIgeDI/TxsigdncE/4be734m0cvIYwNaV4i2XqAw==}
@@ -3234,8 +3228,8 @@ packages:
     resolution: {integrity: sha512-rVksvsnNCdJ/ohGc6xgPwyN8eheCxsiLM8mxuE/t/mOVqJewPuO1miLpTHQiRgTKCLexL4MeAFVagts7HmNZ2Q==}
     engines: {node: '>=10'}
 
-  zod@4.7.4:
-    resolution: {integrity: sha512-Zg2ELt04O4gl2YtJPEsC5je428+/edPpaegUxHdqZ39kj+NrVK3wQVhm10bcAXkr5fRwSLjLrExl6IiUnJnJyA==}
+  zod@4.7.3:
+    resolution: {integrity: sha512-N4x3/CJyZ+SUb0j05mCS8dRe/mL6/w+GfKgDUOInZ1SodEziD5XvzyuvjafW3T1zQsOFm0BFiXnY+DzH99U79g==}
 
 snapshots:
 
@@ -3457,8 +3451,6 @@ snapshots:
   '@esbuild/win32-x64@0.28.2':
     optional: true
 
-  '@exodus/bytes@1.16.0': {}
-
   '@fastify/ajv-compiler@4.0.9':
     dependencies:
       ajv: 8.21.0
@@ -3493,16 +3485,6 @@ snapshots:
     dependencies:
       fastify-plugin: 6.0.1
       json-schema-resolver: 3.0.0(supports-color@10.2.2)
-      openapi-types: 12.1.3
-      rfdc: 1.4.1
-      yaml: 2.9.1
-    transitivePeerDependencies:
-      - supports-color
-
-  '@fastify/swagger@9.10.0(supports-color@7.2.0)':
-    dependencies:
-      fastify-plugin: 6.0.1
-      json-schema-resolver: 3.0.0(supports-color@7.2.0)
       openapi-types: 12.1.3
       rfdc: 1.4.1
       yaml: 2.9.1
@@ -3989,6 +3971,8 @@ snapshots:
 
   '@rolldown/pluginutils@1.1.2': {}
 
+  '@scure/base@2.5.1': {}
+
   '@sindresorhus/is@4.6.0': {}
 
   '@standard-schema/spec@1.1.0': {}
@@ -4361,12 +4345,6 @@ snapshots:
     optionalDependencies:
       supports-color: 10.2.2
 
-  debug@4.4.3(supports-color@7.2.0):
-    dependencies:
-      ms: 2.1.3
-    optionalDependencies:
-      supports-color: 7.2.0
-
   delaunator@5.1.0:
     dependencies:
       robust-predicates: 3.0.3
@@ -4466,21 +4444,13 @@ snapshots:
 
   fastify-plugin@6.0.1: {}
 
-  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4):
+  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3):
     dependencies:
       '@fastify/error': 4.3.0
       '@fastify/swagger': 9.10.0(supports-color@10.2.2)
       fastify: 5.12.10
       openapi-types: 12.1.3
-      zod: 4.7.4
-
-  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.10.0(supports-color@7.2.0))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4):
-    dependencies:
-      '@fastify/error': 4.3.0
-      '@fastify/swagger': 9.10.0(supports-color@7.2.0)
-      fastify: 5.12.10
-      openapi-types: 12.1.3
-      zod: 4.7.4
+      zod: 4.7.3
 
   fastify@5.12.10:
     dependencies:
@@ -4536,7 +4506,7 @@ snapshots:
       package-manager-detector: 1.11.0
       parse-standard-args: 0.7.0
       tinyexec: 1.6.0
-      zod: 4.7.4
+      zod: 4.7.3
 
   fsevents@2.3.3:
     optional: true
@@ -4626,14 +4596,6 @@ snapshots:
   json-schema-resolver@3.0.0(supports-color@10.2.2):
     dependencies:
       debug: 4.4.3(supports-color@10.2.2)
-      fast-uri: 3.1.9
-      rfdc: 1.4.1
-    transitivePeerDependencies:
-      - supports-color
-
-  json-schema-resolver@3.0.0(supports-color@7.2.0):
-    dependencies:
-      debug: 4.4.3(supports-color@7.2.0)
       fast-uri: 3.1.9
       rfdc: 1.4.1
     transitivePeerDependencies:
@@ -5618,4 +5580,4 @@ snapshots:
 
   yocto-queue@0.1.0: {}
 
-  zod@4.7.4: {}
+  zod@4.7.3: {}

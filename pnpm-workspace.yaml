@@ -40,7 +40,3 @@ packageExtensions:
   openapi-typescript:
     dependencies:
       typescript: npm:typescript@5.9.3
-
-# pnpm rejects releases that are less than a day old, unless they are listed here.
-minimumReleaseAgeExclude:
-  - zod@4.7.4

@@ -7,7 +7,7 @@
 // - Typed JSON, for `connect`, wraps the plain form in an object with a tag, such as `{ "$bigint": "5" }`.
 //   Unlike similar formats it has no references, which would let a small request expand into a huge value.
 
-import { fromBase64, toBase64 } from '@exodus/bytes/base64.js'
+import { base64 } from '@scure/base'
 
 /**
  * Converts between values and parsed JSON, leaving `JSON.stringify` and `JSON.parse` to the caller. Objects
@@ -221,16 +221,16 @@ function parseDate(text: string): Date | undefined {
   return dayExists ? date : undefined
 }
 
-function parseBytes(base64: string): Uint8Array | undefined {
+function parseBytes(text: string): Uint8Array | undefined {
   try {
-    return fromBase64(base64, { padding: true })
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
+    return base64.decode(text)
+  } catch {
+    // The class of the error depends on whether the platform has `Uint8Array.fromBase64`.
+    return undefined
   }
 }
 
 /** Accepts bytes from any realm, for which it creates a view in this one. */
 export function formatBase64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
-  return toBase64(new Uint8Array(buffer, byteOffset, byteLength))
+  return base64.encode(new Uint8Array(buffer, byteOffset, byteLength))
 }

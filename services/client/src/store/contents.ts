@@ -1,7 +1,7 @@
 // The store's keys and values are bytes. Its API sends them as strings if they are valid UTF-8, and as Base64
 // otherwise.
 
-import { fromBase64 } from '@exodus/bytes/base64.js'
+import { base64 } from '@scure/base'
 import { formatBase64 } from '../base/values.ts'
 import type { KeyContent } from '../types.ts'
 
@@ -19,5 +19,5 @@ export function decodeValue({
   value,
   encoding,
 }: Pick<KeyContent, 'value' | 'encoding'>): string | Uint8Array {
-  return encoding === undefined ? value : fromBase64(value)
+  return encoding === undefined ? value : base64.decode(value)
 }

@@ -54,7 +54,21 @@ function defer(task: () => void): void {
   schedule(task)
 }
 
-const utf8 = new TextEncoder()
+/** Jest's jsdom has no `TextEncoder`. */
+function countUtf8Bytes(text: string): number {
+  // Start with one byte per code unit, and add the extra bytes for everything beyond ASCII.
+  let bytes = text.length
+
+  for (let index = 0; index < text.length; index++) {
+    const codeUnit = text.charCodeAt(index)
+    if (codeUnit < 0x80) continue
+
+    const isSurrogate = codeUnit >= 0xd800 && codeUnit < 0xe000
+    const takesTwoBytes = codeUnit < 0x800 || isSurrogate
+    bytes += takesTwoBytes ? 1 : 2
+  }
+  return bytes
+}
 
 class OpenCall implements InFlightRequest {
   readonly channel: WebSocketChannel
@@ -293,7 +307,7 @@ export class WebSocketChannel implements Channel {
       const part = call.buffer
       call.buffer = ''
 
-      unacknowledgedBytes += utf8.encode(part).length
+      unacknowledgedBytes += countUtf8Bytes(part)
       if (unacknowledgedBytes >= acknowledgeAfterBytes) {
         this.#enqueue(formatMessage(['read', call.id, unacknowledgedBytes]))
         unacknowledgedBytes = 0
