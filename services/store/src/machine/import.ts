@@ -31,7 +31,7 @@ export interface ImportInput {
   readonly caller: Caller
 }
 
-interface ImportedKey extends Pick<KeyValue, 'key' | 'createRevision' | 'modRevision' | 'version' | 'lease'> {
+type ImportedKey = Pick<KeyValue, 'key' | 'createRevision' | 'modRevision' | 'version' | 'lease'> & {
   readonly value: Uint8Array
 }
 
