@@ -336,7 +336,9 @@ export const adapters = {
 export const openers = {
   async http(call: RawCall) {
     const { status, body } = await post(call)
-    return { status, body: body as AsyncIterable<Uint8Array> }
+
+    // Lock the body now. `fetch` cancels an unlocked one when its response is garbage-collected.
+    return { status, body: (body as ReadableStream<Uint8Array>).values() }
   },
   async webSocket({ url, path, token, input, headers }: RawCall) {
     const socket = await RawSocket.open(url)

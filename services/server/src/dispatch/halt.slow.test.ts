@@ -74,7 +74,9 @@ const openers = {
   async http({ options, path, ...call }: Call): Promise<AsyncIterable<Uint8Array>> {
     const query = Object.entries(options).map(([name, value]) => `${name}=${value}`)
     const { body } = await post({ ...call, path: `${path}?${query.join('&')}` })
-    return body as AsyncIterable<Uint8Array>
+
+    // Lock the body now. `fetch` cancels an unlocked one when its response is garbage-collected.
+    return (body as ReadableStream<Uint8Array>).values()
   },
   async webSocket({ url, token, path, options }: Call): Promise<AsyncIterable<Uint8Array>> {
     const socket = await RawSocket.open(url)
