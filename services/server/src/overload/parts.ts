@@ -44,15 +44,17 @@ export function cutPart(chunk: Chunk, start: number, length = partLength): Chunk
 
 /** Takes all data that a stream has buffered. `read` returns only one push, which can be a few bytes. */
 export function readChunk(stream: Readable | null): Chunk {
-  const bufferedBytes = stream?.readableObjectMode === false ? stream.readableLength : 0
-  const first: Uint8Array | string = stream?.read() ?? ''
+  if (stream === null) return ''
+
+  const bufferedBytes = stream.readableObjectMode ? 0 : stream.readableLength
+  const first: Uint8Array | string = stream.read() ?? ''
   if (typeof first === 'string') return first
 
   // Passing the length to `read` would raise the stream's high-water mark.
   const pushes = [first]
   let bytes = first.length
   while (bytes < bufferedBytes) {
-    const next: Buffer = stream?.read()
+    const next: Buffer = stream.read()
     pushes.push(next)
     bytes += next.length
   }
