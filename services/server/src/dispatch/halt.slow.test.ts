@@ -10,7 +10,7 @@ import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
 import { defineService, operationsOf } from '../index.ts'
 import { DevGroup } from '../node/dev-group.ts'
-import { post } from './guarantees.test-support.ts'
+import { post, openers as sharedOpeners } from './guarantees.test-support.ts'
 
 /** The replicas share this counter, so each of them stores another value for the same command. */
 let calls = 0
@@ -73,10 +73,8 @@ interface Call {
 const openers = {
   async http({ options, path, ...call }: Call): Promise<AsyncIterable<Uint8Array>> {
     const query = Object.entries(options).map(([name, value]) => `${name}=${value}`)
-    const { body } = await post({ ...call, path: `${path}?${query.join('&')}` })
-
-    // Lock the body now. `fetch` cancels an unlocked one when its response is garbage-collected.
-    return (body as ReadableStream<Uint8Array>).values()
+    const { body } = await sharedOpeners.http({ ...call, path: `${path}?${query.join('&')}` })
+    return body
   },
   async webSocket({ url, token, path, options }: Call): Promise<AsyncIterable<Uint8Array>> {
     const socket = await RawSocket.open(url)
