@@ -1,4 +1,5 @@
-// With the settings of `quorate cluster init`, a group survives a path whose MTU shrinks, as in a tunnel.
+// With the settings of `quorate cluster init`, a group survives a path whose MTU shrinks, as in a tunnel, and
+// resumes soon after the repair of a path that was too small even for these settings.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
@@ -13,7 +14,7 @@ const writeCount = 100
 /** Makes each write fill several packets. */
 const longKey = 'k'.repeat(5000)
 
-/** Without `knet_mtu`, the stall eventually ends, so the usual timeout for hangs would hide it. */
+/** With Corosync's defaults, these stalls end after minutes, so the usual timeout for hangs could hide them. */
 const writeTimeoutMs = 60_000
 
 test("large writes continue in the same ring after one node's MTU shrinks to 1,400 bytes", async () => {
@@ -36,6 +37,37 @@ test("large writes continue in the same ring after one node's MTU shrinks to 1,4
   equal(await cluster.node(1).status(), ringBefore)
   // A single distinct digest means that all replicas agree.
   is((await digests(replicas)).length, 1)
+})
+
+test('writes resume after the repair of an MTU that has left Corosync with a half-formed ring', async () => {
+  // The long consensus timeout keeps the nodes from forming separate rings during the short partition.
+  const configure = (conf) => conf.set('totem.consensus', 5000)
+  await using cluster = await CorosyncCluster.start(
+    withInitSettings({ nodes: 3, realtime: false, configure }),
+  )
+  const writer = startReplica(cluster, 2)
+  const survivors = [writer, startReplica(cluster, 3)]
+  await allUpToDate([startReplica(cluster, 1), ...survivors])
+
+  async function provoke(pattern: RegExp, action: () => unknown) {
+    const from = cluster.node(2).log().length
+    await action()
+    await cluster.node(2).waitForLog(pattern, { from })
+  }
+
+  // Node 2 cannot send its write, not even in knet's smallest packets, so the next ring gets stuck while it forms.
+  await cluster.setMtu(2, 500)
+  await provoke(/Retransmit List/, () => writer.perform({ type: 'write', key: longKey, id: 1 }, 1000))
+  await provoke(/A processor failed/, () => cluster.partition([]))
+  await provoke(/(Retransmit List.*?){4}/s, () => cluster.heal())
+
+  // In the second attempt, node 2 enters the ring too early, and node 3 waits for it in vain.
+  await provoke(/Members left: 1(.*?Retransmit List){4}/s, () => cluster.node(1).daemon.kill())
+  await cluster.setMtu(2, 1500)
+  const { became } = await writer.perform({ type: 'write', key: 'short', id: 2 }, writeTimeoutMs)
+
+  is(became, 'ok')
+  is((await digests(survivors)).length, 1)
 })
 
 test.run()

@@ -70,6 +70,10 @@ export const totemSettings = {
   // A fixed packet size that also fits through tunnels. With MTU discovery, the group stalls for minutes when
   // a path's MTU shrinks. Corosync 3.1.6 ignores this key, so hosts of any version can share the file.
   knet_mtu: 1200,
+
+  // A host that keeps missing a message stalls the group, and forms a new ring after this many rotations of
+  // the token. Nothing else repairs a half-formed ring, and Corosync's default of 2,500 takes over 8 minutes.
+  fail_recv_const: 100,
 }
 
 /**
