@@ -80,6 +80,9 @@ async function catchUp(): Promise<JoinStats> {
 
 /** Makes the otherwise idle replica store a snapshot, by briefly shortening its snapshot interval. */
 async function measureSnapshot(): Promise<TimedSnapshot | undefined> {
+  // The snapshot must contain everything that was written through other nodes.
+  await replica.barrier()
+
   const nextSnapshot = storage?.nextSnapshot()
   replica.admin.tune({ timeouts: { snapshotMs: 1 } })
   await replica.submit.write('one more')

@@ -16,17 +16,17 @@ export class TimedStorage implements Storage {
   #snapshotStartMs = 0
   #snapshotBytes = 0
 
-  /** Resolves the promise that `nextSnapshot` returned, if one is pending. */
-  #onSnapshotStored: ((snapshot: TimedSnapshot) => void) | undefined
+  /** The pending call of `nextSnapshot`, if any. */
+  #request: { readonly sinceMs: number; resolve(snapshot: TimedSnapshot): void } | undefined
 
   constructor(storage: Storage) {
     this.#storage = storage
   }
 
-  /** Resolves when the next snapshot is stored completely. */
+  /** Resolves when the next snapshot is stored completely. One that has already started does not count. */
   nextSnapshot(): Promise<TimedSnapshot> {
     return new Promise((resolve) => {
-      this.#onSnapshotStored = resolve
+      this.#request = { sinceMs: performance.now(), resolve }
     })
   }
 
@@ -46,9 +46,10 @@ export class TimedStorage implements Storage {
     const bytes = this.#snapshotBytes
 
     this.#storage.write(write, (error) => {
-      if (error === undefined && write.snapshot !== undefined) {
-        this.#onSnapshotStored?.({ milliseconds: performance.now() - startMs, bytes })
-        this.#onSnapshotStored = undefined
+      const isStored = error === undefined && write.snapshot !== undefined
+      if (isStored && this.#request !== undefined && startMs >= this.#request.sinceMs) {
+        this.#request.resolve({ milliseconds: performance.now() - startMs, bytes })
+        this.#request = undefined
       }
       done(error)
     })
