@@ -2,7 +2,7 @@
 // resumes soon after the repair of a path that was too small even for these settings.
 
 import { CorosyncCluster } from '@quorate/testkit'
-import { equal, is } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { withInitSettings } from '../support/init-settings.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
@@ -68,6 +68,10 @@ test('writes resume after the repair of an MTU that has left Corosync with a hal
 
   is(became, 'ok')
   is((await digests(survivors)).length, 1)
+  ok(
+    cluster.nodes.some((node) => node.log().includes('FAILED TO RECEIVE')),
+    'the ring was half-formed',
+  )
 })
 
 test.run()
