@@ -70,11 +70,8 @@ export const bench: Bench = {
   description: `commits of quorate, without and with ${thorough.pages} open pages and ${thorough.clients} clients`,
   needsCluster: true,
 
-  published: {
-    p50_vs_alone:
-      'latency in µs at 100 writes/s and real-time priority, with 200 open pages and 2,000 lock clients, and without them',
-    load_percent: 'share of a core that each node spends on these pages and clients',
-  },
+  // The crowd shares the cores with the nodes, so the results vary too much for the manual.
+  published: {},
 
   async run({ effort: effortName, progress }) {
     const effort = efforts[effortName]

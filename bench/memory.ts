@@ -44,10 +44,8 @@ export const bench: Bench = {
   needsCluster: true,
   takesMinutes: true,
 
-  published: {
-    rss_mb_per_min: "growth of a replica's resident memory under full load",
-    heap_mb_per_min: 'the same for its heap after a garbage collection',
-  },
+  // A check for leaks, whose result is only compared with its goal.
+  published: {},
 
   async run({ effort: effortName, minutes = efforts[effortName].minutes, progress }) {
     const effort = { ...efforts[effortName], minutes }

@@ -19,15 +19,8 @@ const targetPatterns: Efforts<RegExp> = {
 export const bench: Bench = {
   description: 'how long a well-behaved client waits while another one attacks each route',
 
-  published: {
-    pipelined_longest_ms: 'longest wait of a client while another one floods a route with pipelined requests',
-    unauthenticated_longest_ms: 'the same if the attacker has no token',
-    unread_longest_ms: 'the same if the attacker reads no responses',
-    frames_longest_ms: 'the same during floods of WebSocket frames',
-    flood_longest_ms: 'the same during floods of HTTP/2 frames and of unfinished gRPC calls',
-    grpc_unauthenticated_longest_ms: 'the same during floods of gRPC calls without a token',
-    growth_mb: "growth of the node's peak memory under all attacks",
-  },
+  // The waits depend mostly on the host, and are only compared with their goals.
+  published: {},
 
   async run({ effort, progress }) {
     const waitsByAttack = new Map<string, number[]>()

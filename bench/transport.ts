@@ -51,13 +51,8 @@ export const bench: Bench = {
   description: 'CPG transport: throughput and round trip against a C program on libcpg; CPU when idle',
   needsCluster: true,
 
-  published: {
-    throughput_unpacked_ratio_64: 'messages/s of 64 bytes, through our bindings and in a C program',
-    throughput_ratio_64: 'the same when our transport packs several messages into one, which is its default',
-    throughput_ratio_16384: 'messages/s of 16 KiB, through our bindings and in C',
-    throughput_ratio_262144: 'the same for 256 KiB',
-    rtt_p50_ratio_64: 'round trip of 64 bytes in µs, through our bindings and in C',
-  },
+  // A tool for work on the bindings. The manual measures whole replicas instead.
+  published: {},
 
   async run(context) {
     const compiled = compilePeer(temporaryFolder('bench'), context.progress)

@@ -11,8 +11,8 @@ import { formatRaft, formatReadmeRaft } from './raft.ts'
 import { guidePath, readRows, resultsFolder } from './raw-results.ts'
 import { formatSources, formatSummary } from './summary.ts'
 
-/** The benchmarks of the framework itself, from its bindings upward. */
-const frameworkBenches = ['transport', 'replica', 'storage', 'settings']
+/** The benchmarks of the framework itself, without a server or a client. */
+const frameworkBenches = ['replica', 'storage', 'settings']
 
 /** Returns the up-to-date content of each file, by its path. */
 export async function renderPages(): Promise<Record<string, string>> {
