@@ -1,7 +1,7 @@
 // With the settings of `quorate cluster init`, a group survives a path whose MTU shrinks, as in a tunnel, and
 // resumes soon after the repair of a path that was too small even for these settings.
 
-import { CorosyncCluster, type CorosyncConf } from '@quorate/testkit'
+import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { withInitSettings } from '../support/init-settings.ts'
@@ -41,10 +41,8 @@ test("large writes continue in the same ring after one node's MTU shrinks to 1,4
 
 test('writes resume after the repair of an MTU that has left Corosync with a half-formed ring', async () => {
   // The long consensus timeout keeps the nodes from forming separate rings during the short partition.
-  const configure = (conf: CorosyncConf) => conf.set('totem.consensus', 5000)
-  await using cluster = await CorosyncCluster.start(
-    withInitSettings({ nodes: 3, realtime: false, configure }),
-  )
+  const options = withInitSettings({ nodes: 3, consensusMs: 5000, realtime: false })
+  await using cluster = await CorosyncCluster.start(options)
   const writer = startReplica(cluster, 2)
   const survivors = [writer, startReplica(cluster, 3)]
   await allUpToDate([startReplica(cluster, 1), ...survivors])
