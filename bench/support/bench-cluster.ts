@@ -3,6 +3,8 @@
 
 import type { CorosyncConf } from '@quorate/testkit'
 import { type ClusterNode, type ClusterOptions, CorosyncCluster, type ImpairOptions } from '@quorate/testkit'
+import { runTool } from './compile.ts'
+import { canUseRealTime } from './line-program.ts'
 
 /** Corosync's default token timeout. A shorter one would expire while many processes are starting. */
 export const relaxedTokenMs = 3000
@@ -31,6 +33,7 @@ export class BenchmarkCluster {
   static async start({
     corosync,
     servers = 3,
+    realtime = true,
     configure = (conf) => conf.set('quorate.http.deadlineMs', relaxedHttpLimits.deadlineMs),
     ...options
   }: BenchmarkClusterOptions): Promise<BenchmarkCluster> {
@@ -39,6 +42,8 @@ export class BenchmarkCluster {
     const cluster = await CorosyncCluster.start({
       nodes: servers + 1,
       ...options,
+      // Real-time daemons that share two cores can starve each other for minutes while they form a ring.
+      realtime: false,
       daemons: corosync ? serverIds : [],
       configure(conf) {
         // Remove the client node, which comes last, so that it does not count toward the majority.
@@ -46,6 +51,8 @@ export class BenchmarkCluster {
         configure(conf)
       },
     })
+
+    if (realtime && canUseRealTime) raiseToRealTime(cluster)
     return new BenchmarkCluster(cluster)
   }
 
@@ -75,5 +82,17 @@ export class BenchmarkCluster {
   /** Kills all processes on these nodes. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cluster.close()
+  }
+}
+
+/** Gives the daemons Corosync's default priority, both now and after a restart. */
+function raiseToRealTime(cluster: CorosyncCluster): void {
+  cluster.configure((conf) => {
+    conf.delete('system.sched_rr')
+    conf.delete('system.priority')
+  })
+
+  for (const { daemon } of cluster.nodes) {
+    if (daemon.running) runTool('chrt', '--all-tasks', '--rr', '--pid', '99', `${daemon.pid}`)
   }
 }
