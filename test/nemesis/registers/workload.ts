@@ -14,7 +14,7 @@ import {
   ReplicaSlot,
   type Report,
 } from '@quorate/testkit/internal/nemesis'
-import { formatDuration } from '@quorate/util'
+import { formatDuration, formatRoughDuration } from '@quorate/util'
 import { seededFaultNames } from '../../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 import { Clocks } from '../clocks.ts'
@@ -213,7 +213,7 @@ class RegisterWorkload implements Workload<RegisterStats> {
 
     summary['Longest pause'] = this.#describeStall(longestStall)
     summary['Converged'] =
-      convergedMs === null ? 'never' : `${formatDuration(convergedMs)} after the last fault`
+      convergedMs === null ? 'never' : `${formatRoughDuration(convergedMs)} after the last fault`
     return summary
   }
 
