@@ -4,7 +4,7 @@
 import type { CorosyncConf } from '@quorate/testkit'
 import { type ClusterNode, type ClusterOptions, CorosyncCluster, type ImpairOptions } from '@quorate/testkit'
 import { runTool } from './compile.ts'
-import { canUseRealTime } from './line-program.ts'
+import { canUseRealTime, corosyncPriority } from './line-program.ts'
 
 /** Corosync's default token timeout. A shorter one would expire while many processes are starting. */
 export const relaxedTokenMs = 3000
@@ -93,6 +93,6 @@ function raiseToRealTime(cluster: CorosyncCluster): void {
   })
 
   for (const { daemon } of cluster.nodes) {
-    if (daemon.running) runTool('chrt', '--all-tasks', '--rr', '--pid', '99', `${daemon.pid}`)
+    if (daemon.running) runTool('chrt', '--all-tasks', '--rr', '--pid', corosyncPriority, `${daemon.pid}`)
   }
 }

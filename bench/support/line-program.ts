@@ -18,15 +18,19 @@ export type Priority = readonly string[]
 
 export const normalPriority: Priority = []
 
+/** The real-time priority that Corosync takes by default, as an argument of `chrt`. */
+export const corosyncPriority = '99'
+
 /** False without the required permission, and during `npm run test:all`, where it would starve tests. */
 export const canUseRealTime: boolean =
-  process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', ['--rr', '99', 'true']).status === 0
+  process.env['QUORATE_TEST_ALL'] !== '1' &&
+  spawnSync('chrt', ['--rr', corosyncPriority, 'true']).status === 0
 
 /**
  * The real-time priority of the Corosync daemons, if available. It keeps both the daemons and unrelated work
  * from taking CPU time away from the process being measured.
  */
-export const highestPriority: Priority = canUseRealTime ? ['chrt', '--rr', '99'] : normalPriority
+export const highestPriority: Priority = canUseRealTime ? ['chrt', '--rr', corosyncPriority] : normalPriority
 
 /** Describes `highestPriority`. Benchmarks print it next to the versions of the software they measure. */
 export const schedulingClass: string = canUseRealTime ? highestPriority.join(' ') : 'as any other process'
