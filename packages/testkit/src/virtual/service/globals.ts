@@ -66,6 +66,7 @@ function install(): void {
   replaceCallbackTimers()
   replacePromiseTimers()
   replaceClocks()
+  replaceAtomicsWait()
   replaceRandomness()
   replaceSubtleCrypto()
   replaceNetwork()
@@ -154,9 +155,18 @@ function replaceClocks(): void {
     },
   })
   Date.prototype.constructor = Date
+}
 
-  // Tests call `Atomics.wait` to imitate a computation that blocks the process.
-  replace([Atomics], 'wait', ({ loop }, _array: unknown, _index: number, _value: number, ms: number) => {
+/**
+ * A wait with a timeout imitates a computation that blocks the process. Without one, only another thread can
+ * end it, so it must be real. That is how tsx waits for its compiler if a module is loaded during the run.
+ */
+function replaceAtomicsWait(): void {
+  const waitReally = Atomics.wait
+
+  replace([Atomics], 'wait', ({ loop }, array: Int32Array, index: number, value: number, ms: number) => {
+    if (!Number.isFinite(ms)) return waitReally(array, index, value, ms)
+
     loop.spend(ms)
     return 'timed-out'
   })

@@ -1,0 +1,32 @@
+// A simulation whose caller loads the module at the path LATE_MODULE after the run has started.
+
+import { defineMachine } from '@quorate/core'
+import { defineService } from '@quorate/server'
+import { z } from 'zod'
+import { simulateService } from './simulate-service.ts'
+
+const service = defineService({
+  machine: defineMachine({
+    name: 'sum',
+    version: 1,
+    initial: () => ({ sum: 0 }),
+    inputs: { add: z.int() },
+    reducers: { add: (state, amount) => (state.sum += amount) },
+  }),
+  commands: { add: 'client' },
+})
+
+export default ({ seed }: { readonly seed: number }) =>
+  simulateService(service, {
+    seed,
+    durationMs: 5_000,
+    faults: ['crash'],
+    callers: {
+      ann: {
+        async act({ client }) {
+          const { amount } = await import(`${process.env['LATE_MODULE']}`)
+          await client.submit.add(amount)
+        },
+      },
+    },
+  })
