@@ -22,6 +22,8 @@ test('a seed plays the same run whether or not a module must be compiled on the 
   equal(compiled, cached)
 })
 
-test.after(() => delete process.env['LATE_MODULE'])
+test.after(() => {
+  delete process.env['LATE_MODULE']
+})
 
 test.run()
