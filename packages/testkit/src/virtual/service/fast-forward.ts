@@ -53,6 +53,9 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
     }
   }
 
+  // A node that has crashed keeps its effects until its lease expires, and only then does their real work start.
+  await advanceWhile(() => hasRunningEffect(replica), replica.status.leaseMs)
+
   const stopCounts = new Map<string, number>()
   let previousKey: string | undefined
 
