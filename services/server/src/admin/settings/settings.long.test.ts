@@ -382,6 +382,7 @@ test("an upgraded node shows the group's values, and writes them back after the 
     await waitUntil(() => group.node(nodeid).service.settings.get('low').value === 6)
   }
 
+  await waitUntil(() => nodeids.every((nodeid) => group.node(nodeid).replica.version === 2))
   await group.untilApplied({ low: 6 })
 })
 
