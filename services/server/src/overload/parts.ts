@@ -149,12 +149,24 @@ export class Parts extends Readable {
 
     if (part.length > 0) {
       this.#writeLimit.recordMessage()
-      this.push(part)
+      this.push(this.#detachLastPart(part))
     } else if (this.#hasSourceEnded) {
       this.push(null)
     } else {
       this.#isBlocked = true
     }
+  }
+
+  /**
+   * The last part of a chunk is usually too short to cause backpressure, so a stream moves on and stops counting
+   * the chunk while that part still waits in the socket. As a view, the part would keep the whole chunk alive.
+   */
+  #detachLastPart(part: Chunk): Chunk {
+    const isLastOfSeveral = this.#chunkOffset === this.#chunk.length && part.length < this.#chunk.length
+    if (this.#source === null || typeof part === 'string' || !isLastOfSeveral) return part
+
+    // Unlike `Buffer.from`, this does not use the buffer pool, which the copy would retain instead.
+    return Buffer.from(new Uint8Array(part).buffer)
   }
 
   #reportMemory(): void {
