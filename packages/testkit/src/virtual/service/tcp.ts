@@ -27,6 +27,7 @@ const jitterTenthsMax = 20
 const arrivalGapMs = 0.001
 
 const refusalDelayMs = 1
+const firstSynRetryMs = 1_000
 const webSocketStatusLine = 'HTTP/1.1 101'
 
 function systemError(syscall: string, code: string): Error {
@@ -292,21 +293,29 @@ export class Tcp implements Disposable {
     clientEnd.connecting = true
     clientEnd.localPort = this.#lastPort
     clientEnd.remotePort = port
-    if (this.deadPorts.has(port)) return clientEnd
 
-    const server = this.#servers.get(port)
-    if (server === undefined) {
-      clientEnd.owner.setTimer(refusalDelayMs, () =>
-        clientEnd.destroy(systemError('connect', 'ECONNREFUSED')),
-      )
-    } else {
-      this.#startHandshake(clientEnd, server)
-    }
+    this.#sendSyn(clientEnd, firstSynRetryMs)
     return clientEnd
   }
 
   listSockets(owner: VirtualProcess): VirtualSocket[] {
     return [...this.sockets].filter((socket) => socket.owner === owner)
+  }
+
+  /** Like the kernel, repeats the request for a connection at doubling intervals while the host is dead. */
+  #sendSyn(clientEnd: VirtualSocket, retryMs: number): void {
+    if (clientEnd.destroyed) return
+
+    const { owner, remotePort } = clientEnd
+    const server = this.#servers.get(remotePort)
+
+    if (this.deadPorts.has(remotePort)) {
+      owner.setTimer(retryMs, () => this.#sendSyn(clientEnd, 2 * retryMs))
+    } else if (server === undefined) {
+      owner.setTimer(refusalDelayMs, () => clientEnd.destroy(systemError('connect', 'ECONNREFUSED')))
+    } else {
+      this.#startHandshake(clientEnd, server)
+    }
   }
 
   #startHandshake(clientEnd: VirtualSocket, server: VirtualServer): void {
