@@ -56,17 +56,32 @@ test('late and postponed timers are problems until the hints are followed', asyn
 })
 
 test('timers that are only briefly late are not a problem', () => {
-  const status = { nowMs: 0, timers: { lateMs: 0, postponed: 0 } }
+  const status = { nowMs: 0, applied: 0, timers: { lateMs: 0, postponed: 0 } }
   const check = createTimerCheck({ status })
 
   const counts = [9_000, 9_000, 0, 2_000, 2_000, 2_000, 1_999].map((lateMs) => {
     status.nowMs += 1_000
+    status.applied += 1
     status.timers.lateMs = lateMs
     return [...check()].length
   })
 
   // Timers must be at least 2 s late for 2 s, which is true only at the sixth check.
   equal(counts, [0, 0, 0, 0, 0, 1, 0])
+})
+
+test('timers are not blamed while the group applies nothing, or just after it has resumed', () => {
+  const status = { nowMs: 0, applied: 0, timers: { lateMs: 0, postponed: 0 } }
+  const check = createTimerCheck({ status })
+
+  const counts = [1, 1, 1, 1, 1, 1, 1, 2, 3, 4].map((applied) => {
+    status.nowMs += 1_000
+    status.timers.lateMs += 1_000
+    status.applied = applied
+    return [...check()].length
+  })
+
+  equal(counts, [0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
 })
 
 test.run()

@@ -13,16 +13,23 @@ const gracePeriodMs = 2_000
 
 /** Creates a check for `addProblems`. It tracks across calls how long the timers have been late. */
 export function createTimerCheck(replica: {
-  readonly status: Pick<ReplicaStatus, 'nowMs' | 'timers'>
+  readonly status: Pick<ReplicaStatus, 'nowMs' | 'applied' | 'timers'>
 }): FindProblems {
   /** The earliest cluster time at which the current delay was seen; `null` while the timers are on time. */
   let lateSinceMs: number | null = null
 
+  /** The last entry that was applied, and the cluster time at which that was first seen. */
+  let progress = { applied: 0, atMs: 0 }
+
   return function* checkTimers() {
-    const { nowMs, timers } = replica.status
+    const { nowMs, applied, timers } = replica.status
     const { lateMs, postponed } = timers
 
-    if (lateMs < lateMsMin) {
+    // No timer can fire during an outage, which has its own problem and needs different advice.
+    if (applied !== progress.applied) progress = { applied, atMs: nowMs }
+    const isStuck = nowMs - progress.atMs >= lateMsMin
+
+    if (lateMs < lateMsMin || isStuck) {
       lateSinceMs = null
     } else if (lateSinceMs === null || nowMs < lateSinceMs) {
       lateSinceMs = nowMs
