@@ -7,6 +7,7 @@
 import { strict as assert } from 'node:assert'
 import { LockClient, type LockSession } from '@quorate/client'
 import { bothChannels, once, type Scenarios, type Scene, scenario } from './scene.ts'
+import { holdLock } from './steps.ts'
 
 const waitMs = 2_000
 const deadlineMs = 10_000
@@ -96,6 +97,27 @@ export const withdrawalScenarios: Scenarios = {
     assert.equal(await scene.attempt(() => session.acquire('a', { waitMs: 0 })), 'ok')
     await stalling
   }),
+
+  "a poll that starts after an acquire's deadline survives a proxy's error during a stall": scenario(
+    [{ way: 'balancer', webSocket: false, failureDetectionMs: 23_400 }],
+    async (scene) => {
+      const { cluster, options } = scene
+      const session = await scene.act(() => new LockClient(options).openSession({ ttlMs: sessionTtlMs }))
+      await holdLock(scene)
+
+      // The group cannot end the wait during the stall, so the client polls again after 15 s.
+      const acquiring = scene.act(() => session.acquire('db', { waitMs })).catch(String)
+      await cluster.clock.advance(500)
+      const stalling = cluster.stall()
+      await cluster.clock.advance(14_000)
+      cluster.balancer.failure = 502
+      await cluster.clock.advance(1_000)
+      cluster.balancer.failure = null
+
+      await stalling
+      assert.match(`${await acquiring}`, /could not be acquired within/)
+    },
+  ),
 
   'replacing a lost session does not extend the deadline of an acquire': scenario(once, async (scene) => {
     const locks = openClient(scene)

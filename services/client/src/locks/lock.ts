@@ -87,8 +87,10 @@ export async function acquire(
   // Combine the signals with a lease, because `AbortSignal.any` would hold on to memory until the session
   // ends, which may take years.
   const waitLease = signal && new Lease({ within: [commands.lease], signal })
-  const retry = commands.retryOptions(waitLease?.signal, waitMs)
-  const longPoll = { ...retry, holdMs: waitMs === 0 ? 0 : longPollMs }
+
+  // A stall can delay a step until long after `endMs`. It still gets `deadlineMs`, and not just one attempt.
+  const retry = () => commands.retryOptions(waitLease?.signal, Math.max(0, endMs - performance.now()))
+  const longPoll = () => ({ ...retry(), holdMs: waitMs === 0 ? 0 : longPollMs })
 
   const createInput = () => {
     const remainingMs = waitsForever ? null : Math.max(0, Math.round(endMs - performance.now()))
@@ -101,12 +103,12 @@ export async function acquire(
   try {
     // An abandoned request may still hold the lock, so that this one would find it busy or report a deadlock.
     const withdrawals = commands.listWithdrawals(locks)
-    if (withdrawals.length > 0) await commands.finishWithdrawals(withdrawals, retry)
+    if (withdrawals.length > 0) await commands.finishWithdrawals(withdrawals, retry())
 
     isSent = true
-    response = await commands.send('acquire', createInput, longPoll)
+    response = await commands.send('acquire', createInput, longPoll())
     isAccepted = true
-    while (response.status === 'waiting') response = await commands.status(id, longPoll)
+    while (response.status === 'waiting') response = await commands.status(id, longPoll())
   } catch (error) {
     const mayExistAtService = isAccepted || (isSent && !isUnapplied(error))
     if (mayExistAtService) commands.withdraw(id, locks)
