@@ -198,14 +198,7 @@ function unpackBatch(batch: Batch, knownKeys: Set<string>): unknown[] {
   const values = batch.items.map(({ data }) => data)
   if (!isTableBatch(batch)) return values
 
-  let changes = values as Change[]
-  if (batch.isWhole) {
-    // Any known key that is absent from the whole table was deleted without the caller being told.
-    for (const { key } of changes) knownKeys.delete(key)
-    const missedDeletions = Array.from(knownKeys, (key) => ({ key, after: undefined }))
-    changes = [...missedDeletions, ...changes]
-  }
-
+  const changes = batch.isWhole ? listWholeTable(values as Change[], knownKeys) : (values as Change[])
   for (const { key, after } of changes) {
     if (after === undefined) {
       knownKeys.delete(key)
@@ -214,6 +207,25 @@ function unpackBatch(batch: Batch, knownKeys: Set<string>): unknown[] {
     }
   }
   return [changes]
+}
+
+/**
+ * Returns the deletions that the caller has missed, followed by each current row. A node interrupts a slow
+ * listing with the changes since its start, so `listing` may have a key several times, or delete it again.
+ */
+function listWholeTable(listing: readonly Change[], knownKeys: ReadonlySet<string>): Change[] {
+  const rows = new Map<string, Change>()
+  for (const change of listing) {
+    if (change.after === undefined) {
+      rows.delete(change.key)
+    } else {
+      rows.set(change.key, change)
+    }
+  }
+
+  const missedKeys = [...knownKeys].filter((key) => !rows.has(key))
+  const missedDeletions = missedKeys.map((key) => ({ key, after: undefined }))
+  return [...missedDeletions, ...rows.values()]
 }
 
 /**

@@ -191,6 +191,26 @@ test('a watch gets the rows of its prefix or range, and then only their changes'
   )
 })
 
+test('the first list has each current row once, even if rows change during a slow listing', async ({
+  group,
+  submit,
+}) => {
+  await using client = open(group)
+  const keys = Array.from({ length: 80 }, (_, index) => `slow/${100 + index}`)
+  for (const key of keys) await submit.set({ [key]: row('x'.repeat(streamWindowBytes / 16)) })
+
+  // Nobody reads the stream yet, so its listing stops after a few rows, and a diff has to interrupt it.
+  const stream = client.watch.prefix('slow/')
+  await stream.start()
+  await submit.set({ 'slow/100': null, 'slow/101': row('early'), 'slow/179': row('late') })
+  for (let count = 0; count < entriesMax / 2; count++) await submit.choose('')
+
+  const listed = (await read(stream)).map(({ key, after }) => `${key}=${after?.text.slice(0, 5)}`)
+  equal(listed.sort(), ['slow/101=early', ...keys.slice(2, -1).map((key) => `${key}=xxxxx`), 'slow/179=late'])
+
+  await submit.set(Object.fromEntries(keys.map((key) => [key, null])))
+})
+
 test('a row that moves in an index leaves one watch, and enters another', async ({ group, submit }) => {
   await using client = open(group)
 
