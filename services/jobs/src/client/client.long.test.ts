@@ -162,12 +162,16 @@ test('each kind of name has the same rules wherever it occurs', async ({ client,
 test("a job's next run time is known as soon as the job is stored", async ({ client, group }) => {
   const { replica, service } = group.node(1)
   const next: (number | null)[] = []
+
+  // The client uses another node, so this one may lag behind it.
+  await replica.barrier()
   const unsubscribe = replica.changes(
     ({ jobs }) => jobs,
     ({ after }) => next.push(toJobInfo(service, after as Job).nextMs),
   )
 
   await client.put('new', yearly)
+  await waitUntil(() => next.length > 0)
   unsubscribe()
 
   match(next.map((timeMs) => new Date(timeMs ?? 0).toISOString()).join(), /^20\d\d-01-01T00:00:00.000Z$/)
