@@ -42,6 +42,14 @@ export function cutPart(chunk: Chunk, start: number, length = partLength): Chunk
   return chunk.subarray(start, end)
 }
 
+/** Returns a copy with its own memory. A view would retain its whole buffer, and `concat` a whole buffer pool. */
+export function copyChunks(first: Buffer, second?: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(first.length + (second?.length ?? 0))
+  first.copy(copy)
+  second?.copy(copy, first.length)
+  return copy
+}
+
 /** Takes all data that a stream has buffered. `read` returns only one push, which can be a few bytes. */
 export function readChunk(stream: Readable | null): Chunk {
   if (stream === null) return ''
@@ -165,8 +173,7 @@ export class Parts extends Readable {
     const isLastOfSeveral = this.#chunkOffset === this.#chunk.length && part.length < this.#chunk.length
     if (this.#source === null || typeof part === 'string' || !isLastOfSeveral) return part
 
-    // Unlike `Buffer.from`, this does not use the buffer pool, which the copy would retain instead.
-    return Buffer.from(new Uint8Array(part).buffer)
+    return copyChunks(part)
   }
 
   #reportMemory(): void {

@@ -8,7 +8,7 @@
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { CallMemory, Holder } from '../../overload/call-memory.ts'
-import { partLength } from '../../overload/parts.ts'
+import { copyChunks, partLength } from '../../overload/parts.ts'
 import { RpcError, type RpcPeer } from './calls.ts'
 
 const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' }
@@ -423,12 +423,4 @@ export class ExchangePeer implements RpcPeer {
   onReserved(): void {
     this.client.stopCountingOverhead()
   }
-}
-
-/** A chunk would retain all the bytes that arrived with it, and the result of `concat` a whole buffer pool. */
-function copyChunks(first: Buffer, second?: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(first.length + (second?.length ?? 0))
-  first.copy(copy)
-  second?.copy(copy, first.length)
-  return copy
 }
