@@ -27,6 +27,15 @@ export interface EntryRules {
 
   /** Whether an effect stores when it started, from which its id is derived (effects/effect-id.ts). */
   readonly effectsHaveStartTimes: boolean
+
+  /** Whether drafts come from a private copy of immer, in production mode (drafts.ts). */
+  readonly usesPrivateImmer: boolean
+
+  /** Whether ids and random numbers derive from the group's secret (context.ts). */
+  readonly idsAreSecret: boolean
+
+  /** Whether the state shares no object between two places, like a restored one (state-check.ts). */
+  readonly stateIsTree: boolean
 }
 
 const prerelease: EntryRules = {
@@ -37,6 +46,9 @@ const prerelease: EntryRules = {
   isolatesIndexFunctions: false,
   cronKeepsPlace: false,
   effectsHaveStartTimes: false,
+  usesPrivateImmer: false,
+  idsAreSecret: false,
+  stateIsTree: false,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -47,10 +59,17 @@ const protocol2: EntryRules = {
   isolatesIndexFunctions: true,
 }
 const protocol3: EntryRules = { ...protocol2, cronKeepsPlace: true, effectsHaveStartTimes: true }
+const protocol4: EntryRules = {
+  ...protocol3,
+  usesPrivateImmer: true,
+  idsAreSecret: true,
+  stateIsTree: true,
+}
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */
 export function findEntryRules(id: GroupId | null, { protocol }: Versions): EntryRules {
   if (isPrerelease(id)) return prerelease
   if (protocol < 2) return protocol1
-  return protocol < 3 ? protocol2 : protocol3
+  if (protocol < 3) return protocol2
+  return protocol < 4 ? protocol3 : protocol4
 }
