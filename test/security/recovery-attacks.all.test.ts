@@ -19,7 +19,7 @@ const listFiles = (folder: string): Promise<string> => run(`find ${folder} -prin
 
 test.before(async () => {
   await bootFresh([1])
-  await run('apt install ./quorate_0.2.0_amd64.deb; quorate cluster init --patient')
+  await run('apt install ./quorate_0.3.0_amd64.deb; quorate cluster init --patient')
 })
 
 test.before.each(async () => {

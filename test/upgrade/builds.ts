@@ -10,7 +10,7 @@ import { Remote } from '../support/remote.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { root } from '../support/workspace.ts'
 
-const previousRelease = { version: '0.1.0', commit: 'd84f45895' }
+const previousRelease = { version: '0.2.0', commit: 'af7619b8a' }
 
 export interface Build {
   /** The workspace, whose `node_modules` has the packages of this build. */

@@ -1240,7 +1240,7 @@ export interface NodeReport {
    */
   readonly settings: Readonly<Record<string, string>> | null
   /**
-   * Random id of the node's group, which a recovery keeps; `null` if it has no group or runs 0.1.0. Default:
+   * Random id of the node's group, which a recovery keeps; `null` if it has no group. Default:
    * null.
    */
   readonly groupId: number | null

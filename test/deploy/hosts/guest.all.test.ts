@@ -25,7 +25,7 @@ const doctor = async (id: number): Promise<string> => (await host(id).exec('quor
 const asNotes = 'setpriv --reuid=notes --regid=notes --clear-groups'
 
 const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
-const installCommand = 'apt install ./quorate_0.2.0_amd64.deb 2>&1'
+const installCommand = 'apt install ./quorate_0.3.0_amd64.deb 2>&1'
 
 const readCorosyncPid = (id: number): Promise<string> =>
   host(id).run('systemctl show --property=MainPID corosync')

@@ -99,7 +99,7 @@ test('deploy.md opens the hosts to the network and upgrades them, and backups.md
   await runPage(deployPage.slice(opening))
   await runPage(backupsPage)
   is(await greeting(3), 'hello')
-  match(await host(1).run('quorate members'), /^3 .* ready .* 0\.3\.0 /m)
+  match(await host(1).run('quorate members'), /^3 .* ready .* 0\.4\.0 /m)
 })
 
 test('an upgrade lets a running job finish, and the drain timeout can be raised', async () => {
@@ -109,7 +109,7 @@ test('an upgrade lets a running job finish, and the drain timeout can be raised'
   await waitUntil(async () => `${await runs()}` === 'running,running,running', 'three runs')
 
   await Promise.all([
-    host(3).run('apt install --reinstall ./quorate_0.3.0_amd64.deb'),
+    host(3).run('apt install --reinstall ./quorate_0.4.0_amd64.deb'),
     runCase('drain-timeout'),
   ])
   await waitUntil(async () => !(await runs()).includes('running'), 'ended runs')

@@ -123,7 +123,7 @@ test('Quorate does not block systemd or apt, but warns', async () => {
     await host(2).run('systemctl restart notes; journalctl --sync; journalctl -u notes -p warning'),
     needsNode2,
   )
-  match(await host(2).run('apt install ./quorate_0.3.0_amd64.deb 2>&1'), needsNode2)
+  match(await host(2).run('apt install ./quorate_0.4.0_amd64.deb 2>&1'), needsNode2)
   match(await host(2).run('apt remove quorate 2>&1'), needsNode2)
 })
 

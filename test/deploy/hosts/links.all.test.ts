@@ -146,7 +146,7 @@ test('pcs sets up a three-host cluster', async () => {
   await installPcs([1, 2, 3])
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2 c addr=10.0.0.3')
   await Promise.all(
-    hosts.map((target) => target.run(`apt install ./quorate_0.2.0_amd64.deb; ${attachCommand}`)),
+    hosts.map((target) => target.run(`apt install ./quorate_0.3.0_amd64.deb; ${attachCommand}`)),
   )
 
   await host(1).run('pcs cluster start --all --wait; pcs property set stonith-enabled=false')

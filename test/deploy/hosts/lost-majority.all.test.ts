@@ -98,7 +98,7 @@ async function abandonFirst(): Promise<void> {
 
 test("three hosts with Corosync's default timeouts run two services and a job", async () => {
   await bootFresh([1, 2, 3])
-  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.2.0_amd64.deb')))
+  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.3.0_amd64.deb')))
 
   // The other hosts inherit this configuration.
   await host(1).run(`quorate cluster init

@@ -93,7 +93,7 @@ test('a job can drain its own node and reinstall the package, which restarts the
   await waitUntil(async () => (await runJob('true', { user: 'root' }))[0] === 0, 'the user root')
   const before = await pidOf(2)
 
-  const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.2.0_amd64.deb && quorate node resume`
+  const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.3.0_amd64.deb && quorate node resume`
   const [code, output] = await runJob(command, { user: 'root', whenLost: 'fail' })
 
   is(code, 0, output)

@@ -104,7 +104,7 @@ test('`join` keeps an edited list of job users, and names the service that the n
   await host(1).run('echo root >>/etc/quorate/job-users')
   await host(3).powerOff()
   await boot(3)
-  await host(3).run('apt install ./quorate_0.2.0_amd64.deb; echo backup >>/etc/quorate/job-users')
+  await host(3).run('apt install ./quorate_0.3.0_amd64.deb; echo backup >>/etc/quorate/job-users')
 
   const printed = await host(3).run(`${await invite(1)} 2>&1`)
   is(await host(3).run("grep -v '^#' /etc/quorate/job-users"), 'quorate-job\nbackup\n')
@@ -125,7 +125,7 @@ test('`join` keeps an edited list of job users, and names the service that the n
 
 test('`join` names the job users that it adds to an unedited list', async () => {
   await boot(4)
-  await host(4).run('apt install ./quorate_0.2.0_amd64.deb')
+  await host(4).run('apt install ./quorate_0.3.0_amd64.deb')
 
   match(await host(4).run(`${await invite(1)} 2>&1`), /Jobs can .*\broot\b/)
 

@@ -26,7 +26,7 @@ test('a host whose Corosync runs in a sandbox needs nothing but the package', as
     readFileSync(join(root, 'debian/corosync-sandbox.conf')),
   )
   await host(3).run(`${sandboxCommand}; systemctl daemon-reload; systemctl restart corosync`)
-  await host(3).run('apt install ./quorate_0.3.0_amd64.deb')
+  await host(3).run('apt install ./quorate_0.4.0_amd64.deb')
 
   is(await host(3).run('systemctl is-active quorate'), 'active\n')
 })

@@ -18,7 +18,7 @@ const simulateBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.
 test('pcs sets up a two-host cluster', bootPcsCluster)
 
 test('neither installing the package nor a boot starts Corosync', async () => {
-  await onBoth(`apt install ./quorate_0.2.0_amd64.deb; ${attachCommand}`)
+  await onBoth(`apt install ./quorate_0.3.0_amd64.deb; ${attachCommand}`)
   await simulateBoot()
 
   is(await readStates(), 'inactive inactive inactive')
@@ -39,7 +39,7 @@ test('`pcs cluster start` also starts the service, whose upgrade and stop leave 
   const before = await readPids()
 
   await host(1).run(
-    'quorate kv put app/greeting hello; apt install ./quorate_0.3.0_amd64.deb; systemctl stop quorate',
+    'quorate kv put app/greeting hello; apt install ./quorate_0.4.0_amd64.deb; systemctl stop quorate',
   )
 
   equal(await readPids(), before)

@@ -25,7 +25,7 @@ const test = hostSuite('policy')
 /** Installs the package, admits its user, and configures it again, which starts the service and waits for it. */
 const install = (id: number): Promise<string> =>
   host(id).run(
-    `exec 2>&1; apt install ./quorate_0.2.0_amd64.deb; ${attachCommand} --no-start; dpkg-reconfigure quorate`,
+    `exec 2>&1; apt install ./quorate_0.3.0_amd64.deb; ${attachCommand} --no-start; dpkg-reconfigure quorate`,
   )
 
 const status = async (id: number): Promise<string> => (await host(id).exec('quorate status')).stdout

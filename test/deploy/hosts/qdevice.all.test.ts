@@ -139,7 +139,7 @@ test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services
 
   await Promise.all([
     host(3).run('apt install corosync-qnetd'),
-    onBoth(`apt install corosync-qdevice ./quorate_0.2.0_amd64.deb
+    onBoth(`apt install corosync-qdevice ./quorate_0.3.0_amd64.deb
       echo QUORATE_POLICY=votequorum >>/etc/default/quorate; ${attachCommand}`),
     copyNotes('notes.mjs', 1),
   ])
@@ -255,7 +255,7 @@ test('both hosts boot without the qdevice, and the advice unblocks them', async 
 
 test('the qdevice host becomes the third voter of each service, and a failure needs no operator', async () => {
   await host(3).run(
-    `apt install ./quorate_0.2.0_amd64.deb; ${attachCommand}; scp -p 10.0.0.1:/etc/corosync/authkey /etc/corosync`,
+    `apt install ./quorate_0.3.0_amd64.deb; ${attachCommand}; scp -p 10.0.0.1:/etc/corosync/authkey /etc/corosync`,
   )
   await onBoth('systemctl disable --now corosync-qdevice')
   writeConf([1, 2, 3], 'quorum {\nprovider: corosync_votequorum\n}\n')

@@ -135,7 +135,7 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   const backup = await host(1).run('set -o pipefail; quorate backup - | gzip | base64; test ! -e ./-')
 
   await bootFresh([1, 2, 3])
-  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.2.0_amd64.deb')))
+  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.3.0_amd64.deb')))
   await mountDisk(1)
   host(1).write(`${home}/backup.txt`, backup)
   await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')

@@ -110,7 +110,7 @@ export async function startPcsPair(): Promise<void> {
 
   for (const target of hosts) {
     await target.run(
-      `apt install ./quorate_0.2.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate; ${attachCommand}`,
+      `apt install ./quorate_0.3.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate; ${attachCommand}`,
     )
   }
 

@@ -49,7 +49,7 @@ export function sharedConffilePackage(): Promise<string> {
     await run('dpkg-deb', ['--raw-extract', await sharedPackage(), unpacked])
 
     const control = join(unpacked, 'DEBIAN/control')
-    writeFileSync(control, readFileSync(control, 'utf8').replace('0.2.0', '0.1.0'))
+    writeFileSync(control, readFileSync(control, 'utf8').replace('0.3.0', '0.1.0'))
 
     const conffile = '/etc/corosync/uidgid.d/quorate'
     mkdirSync(join(unpacked, dirname(conffile)), { recursive: true })
@@ -62,7 +62,7 @@ export function sharedConffilePackage(): Promise<string> {
   })
 }
 
-/** Returns the path of the same package as version 0.3.0, for upgrade tests. */
+/** Returns the path of the same package as version 0.4.0, for upgrade tests. */
 export function sharedNextPackage(): Promise<string> {
   return buildOnce('next-package', async (folder) => {
     const unpacked = temporaryFolder('next')
@@ -70,10 +70,10 @@ export function sharedNextPackage(): Promise<string> {
 
     for (const file of ['DEBIAN/control', 'usr/lib/quorate/package.json']) {
       const path = join(unpacked, file)
-      writeFileSync(path, readFileSync(path, 'utf8').replace('0.2.0', '0.3.0'))
+      writeFileSync(path, readFileSync(path, 'utf8').replace('0.3.0', '0.4.0'))
     }
 
-    const deb = join(folder, 'quorate_0.3.0_amd64.deb')
+    const deb = join(folder, 'quorate_0.4.0_amd64.deb')
     await run('dpkg-deb', ['-Znone', '--build', unpacked, deb])
     return deb
   })

@@ -71,7 +71,7 @@ export const report = z.object({
     .nullable()
     .default(null)
     .describe(
-      "Random id of the node's group, which a recovery keeps; `null` if it has no group or runs 0.1.0",
+      "Random id of the node's group, which a recovery keeps; `null` if it has no group",
     ),
   recoveredMs: nonNegative
     .nullable()

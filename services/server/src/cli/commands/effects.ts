@@ -48,7 +48,6 @@ function formatEffects(effects: readonly EffectInfo[]): string {
 }
 
 function formatEffect({ name, key, node, attempt, startedMs, lastError }: EffectInfo): string[] {
-  // A node with release 0.1.0 does not send `startedMs` at all.
-  const age = typeof startedMs === 'number' ? formatRoughDuration(Date.now() - startedMs) : '-'
+  const age = startedMs === null ? '-' : formatRoughDuration(Date.now() - startedMs)
   return [name, key, `${node ?? 'waiting'}`, `${attempt}`, age, lastError ?? '-']
 }
