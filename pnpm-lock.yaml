@@ -116,13 +116,13 @@ importers:
         version: 5.12.10
       fastify-type-provider-zod:
         specifier: 7.0.0
-        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3)
+        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4)
       find-my-way:
         specifier: ^9.11.0
         version: 9.11.0
       immer:
-        specifier: 11.2.26
-        version: 11.2.26
+        specifier: 11.2.28
+        version: 11.2.28
       koffi:
         specifier: 3.5.1
         version: 3.5.1
@@ -195,13 +195,13 @@ importers:
         version: 1.14.7
       '@hono/node-server':
         specifier: 2.2.0
-        version: 2.2.0(hono@5.0.9)
+        version: 2.2.0(hono@5.0.10)
       '@lezer/highlight':
         specifier: 1.2.5
         version: 1.2.5
       '@preact/signals':
         specifier: 2.12.0
-        version: 2.12.0(preact@11.3.0)
+        version: 2.12.0(preact@11.3.1)
       '@quorate/test-support':
         specifier: workspace:*
         version: link:test/support
@@ -239,8 +239,8 @@ importers:
         specifier: 1.1.2
         version: 1.1.2
       hono:
-        specifier: 5.0.9
-        version: 5.0.9
+        specifier: 5.0.10
+        version: 5.0.10
       jose:
         specifier: 6.3.3
         version: 6.3.3
@@ -254,8 +254,8 @@ importers:
         specifier: 1.66.1
         version: 1.66.1
       preact:
-        specifier: 11.3.0
-        version: 11.3.0
+        specifier: 11.3.1
+        version: 11.3.1
       publint:
         specifier: 0.3.25
         version: 0.3.25
@@ -275,11 +275,11 @@ importers:
         specifier: 0.5.6
         version: 0.5.6
       vega:
-        specifier: 6.5.0
-        version: 6.5.0
+        specifier: 6.5.1
+        version: 6.5.1
       vega-lite:
         specifier: 6.6.0
-        version: 6.6.0(vega@6.5.0)
+        version: 6.6.0(vega@6.5.1)
       vite:
         specifier: 8.4.6
         version: 8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1)
@@ -287,8 +287,8 @@ importers:
         specifier: 5.1.2
         version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1))
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   packages/cmap-config:
     dependencies:
@@ -323,8 +323,8 @@ importers:
         specifier: 11.2.3
         version: 11.2.3
       immer:
-        specifier: 11.2.26
-        version: 11.2.26
+        specifier: 11.2.28
+        version: 11.2.28
       leven:
         specifier: 4.1.0
         version: 4.1.0
@@ -442,8 +442,8 @@ importers:
         version: 15.1.3
     devDependencies:
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   services/locks:
     dependencies:
@@ -464,8 +464,8 @@ importers:
         version: 15.1.3
     devDependencies:
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   services/page:
     devDependencies:
@@ -492,7 +492,7 @@ importers:
         version: 1.2.5
       '@preact/signals':
         specifier: 2.12.0
-        version: 2.12.0(preact@11.3.0)
+        version: 2.12.0(preact@11.3.1)
       '@quorate/client':
         specifier: workspace:*
         version: link:../client
@@ -509,8 +509,8 @@ importers:
         specifier: 10.0.1
         version: 10.0.1
       preact:
-        specifier: 11.3.0
-        version: 11.3.0
+        specifier: 11.3.1
+        version: 11.3.1
       uplot:
         specifier: 1.6.32
         version: 1.6.32
@@ -561,8 +561,8 @@ importers:
         version: 2.9.1
     devDependencies:
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   services/server:
     dependencies:
@@ -616,7 +616,7 @@ importers:
         version: 5.12.10
       fastify-type-provider-zod:
         specifier: 7.0.0
-        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3)
+        version: 7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4)
       find-my-way:
         specifier: ^9.11.0
         version: 9.11.0
@@ -646,8 +646,8 @@ importers:
         specifier: 0.28.2
         version: 0.28.2
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   services/store:
     dependencies:
@@ -668,8 +668,8 @@ importers:
         version: 8.8.1
     devDependencies:
       zod:
-        specifier: 4.7.3
-        version: 4.7.3
+        specifier: 4.7.4
+        version: 4.7.4
 
   test/support: {}
 
@@ -1672,6 +1672,12 @@ packages:
   '@types/chai@5.2.3':
     resolution: {integrity: sha512-Mw558oeA9fFbv65/y4mHtXDs9bPnFMZAL/jxdPFUpOHHIXX91mcgEHbS5Lahr+pwZFR8A7GQleRWeI6cGFC2UA==}
 
+  '@types/d3-format@3.0.4':
+    resolution: {integrity: sha512-fALi2aI6shfg7vM5KiR1wNJnZ7r6UuggVqtDA+xiEdPZQwy/trcQaHnwShLuLdta2rTymCNpxYTiMZX/e09F4g==}
+
+  '@types/d3-time-format@4.0.3':
+    resolution: {integrity: sha512-5xg9rC+wWL8kdDj153qZcsJ0FWiFt0J5RB6LYUNZjwSnesfblqrI/bJ1wBdJ8OQfncgbJG5+2F+qfqnqyzYxyg==}
+
   '@types/deep-eql@4.0.2':
     resolution: {integrity: sha512-c9h9dVVMigMPc4bwTvC5dxqtqJZwQPePsWjPlpSOnojbor6pGqdk541lfA7AqFQr5pB1BRdq0juY9db81BwyFw==}
 
@@ -2305,8 +2311,8 @@ packages:
   highlight.js@10.7.3:
     resolution: {integrity: sha512-tzcUFauisWKNHaRkN4Wjl/ZA07gENAjFl3J/c480dprkGTg5EQstgaNFqBfUqCq54kZRIEcreTsAgF/m2quD7A==}
 
-  hono@5.0.9:
-    resolution: {integrity: sha512-J7sonTp50wpQTaiq7zAhKtBbkGMEdZ6/krYQVXItTSCd/DOg9sV9XbLakgJU7PBYatNLeiRpmtrKUzHs0PUejg==}
+  hono@5.0.10:
+    resolution: {integrity: sha512-OH31GpzzgCwmOhDeKvGfl32/CSjhB9KfvDuBvw3uruuLIWWwPjlTCiiflUaKzp2ejLBwGfv5uyRE/ZtJSMVfRw==}
     engines: {node: '>=22.12.0'}
 
   html-escaper@2.0.2:
@@ -2320,8 +2326,8 @@ packages:
     resolution: {integrity: sha512-4fCk79wshMdzMp2rH06qWrJE4iolqLhCUH+OiuIgU++RB0+94NlDL81atO7GX55uUKueo0txHNtvEyI6D7WdMw==}
     engines: {node: '>=0.10.0'}
 
-  immer@11.2.26:
-    resolution: {integrity: sha512-NHZ1azJ8XTJY0eShnZuSFlvWY+jwtmpx1J69sXHssT9Fl9teTT1en/Majtd/2Ya6JlQwdlwBgKXECybMjgPdqw==}
+  immer@11.2.28:
+    resolution: {integrity: sha512-/yy7+yjF5cwNmKTCtdt3tqT6XF1obc6kyQPlnlzwlE5Xl8zOWn9t6faFMpR40zP7IU/dXjnRd3Pp1rKUsCrneg==}
 
   index-to-position@1.2.0:
     resolution: {integrity: sha512-Yg7+ztRkqslMAS2iFaU+Oa4KTSidr63OsFGlOrJoW981kIYO3CGCS3wA95P1mUi/IVSJkn0D479KTJpVpvFNuw==}
@@ -2668,8 +2674,8 @@ packages:
     resolution: {integrity: sha512-xtTdWMq3idgw8JrA8BxOhKgOaF+KNN+1AU8lllOL9IitCaFOmlvTNB1UEqiFQVIUU9jZy6M5A75YDrA3HpOIyg==}
     engines: {node: ^10 || ^12 || >=14}
 
-  preact@11.3.0:
-    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+  preact@11.3.1:
+    resolution: {integrity: sha512-LYBONQanuHO4xFk76Si0SwcLI4myGBcRo9pO/DVT3j9OBUQw/JfYgR5rLoAIQYF+oREtJtKHFMiGCPQid9mZFg==}
     peerDependencies:
       preact-render-to-string: '>=6.7.0'
     peerDependenciesMeta:
@@ -2967,41 +2973,47 @@ packages:
     resolution: {integrity: sha512-OljLrQ9SQdOUqTaQxqL5dEfZWrXExyyWsozYlAWFawPVNuD83igl7uJD2RTkNMbniIYgt8l81eCJGIdQF7avLQ==}
     engines: {node: ^14.17.0 || ^16.13.0 || >=18.0.0}
 
-  vega-canvas@2.0.3:
-    resolution: {integrity: sha512-2nKVgNntY79TNehfn84T9y4r6Q9BQl/wNMZWxujgUGopDLdVSAbVGcN8gDJ6opdxnVubI9v3kjH0Ut2XVDbBsg==}
+  vega-canvas@2.0.4:
+    resolution: {integrity: sha512-zHhadYPtTdf7x+Kf8vourRRltF9eblFuwEH0zfHbWqJPvSgmqIcJZ7k/EfloHLxsAty6kRUJim8Wy8II05H41w==}
 
-  vega-crossfilter@5.1.9:
-    resolution: {integrity: sha512-Dl42x3KSnwEI9/x+9Ayd3v4OKD79XhEc2FBqOQs+UlVF3ibBfkSrqSgPxYapp6tDirxxbltCVzS2avpKCDbPPg==}
+  vega-crossfilter@5.1.10:
+    resolution: {integrity: sha512-iXPIx56VN/4ZrqKIfWrFv+BnzN6tk+vKMbmP6Cuy72F3u/GI3aiiXwCZOT73pGqSrxGwNDNXWm7eFgaZLLVc8w==}
 
-  vega-dataflow@6.1.9:
-    resolution: {integrity: sha512-4phu0ZUWvFZHSEJqf0ng+fJ2dXovxlVMX7HetC60kpvjfK/kKL0xWX+TS4LLdtkpSnr3MbfAJkNtWrBW9nLH4w==}
+  vega-dataflow@6.1.10:
+    resolution: {integrity: sha512-E9yaFGCnefHz3GIw4QumfPktpw0TIoNpJsCc9gvui+9Y96upYpuXDqjM5IwyA42awQX4PXvutMdiUY0bp6thtw==}
 
-  vega-encode@5.2.7:
-    resolution: {integrity: sha512-LoqRbygTSxb7X6/3MkndLpMtY6tQi7XfESS47U/2WzgnQ2A1oVSzVTmL8FH99ZTAfh6BY06weChAcb6VisUxOA==}
+  vega-encode@5.2.8:
+    resolution: {integrity: sha512-adm/Qgl8eC2fWoGtiWliVnfM5tVQzdEmZSWok8qtiGGrygKrjNI9II1B/1iOajAhhKuC9M/SnY49IXZxQ31fTg==}
 
   vega-event-selector@4.0.0:
     resolution: {integrity: sha512-CcWF4m4KL/al1Oa5qSzZ5R776q8lRxCj3IafCHs5xipoEHrkgu1BWa7F/IH5HrDNXeIDnqOpSV1pFsAWRak4gQ==}
 
+  vega-event-selector@5.0.0:
+    resolution: {integrity: sha512-fctFgpQ1J63SQMpAhfVO2KXH2CSEwwiDmcpR6febFWfZW4HQ0fTbxVBDTyfHZoYAicLpCU6cMAZoK6nHEp40rA==}
+
   vega-expression@6.2.7:
     resolution: {integrity: sha512-ynIbIuHxmS/wUvalWNLqRl823E5X9A3r5CkErhAuSxeiwBP9+CR1TPwbv30W/2uBnn9byZ7LCqFQttsC/isRbw==}
 
-  vega-force@5.1.8:
-    resolution: {integrity: sha512-onpjN6U8QrfVxWlfcp5JULPzvdhJgAYpYEEi7lpHLQmPq5PWmcU7nlI5FyIH9tO9/RNa2l4n9miKfCSIKKRptg==}
+  vega-expression@6.2.8:
+    resolution: {integrity: sha512-eVkHQFigI+VY/CNSz00Lejs7hODnPcA4LU6mhHrDBb3qWlZGjOicdNCDE+5waylgA2Xzqy9lLr26W5ou9Cv5bA==}
 
-  vega-format@2.1.8:
-    resolution: {integrity: sha512-blEyhILHy3utIUXoVjJpk0wuz23EW7kvLighzpQG8Dxzjbv9grk8VYem1kfdhF9LsnxrM+qxNxyhk39BClQycw==}
+  vega-force@5.1.9:
+    resolution: {integrity: sha512-MZuuHi/dgy36Lusb+h9onqReyEzQHZxz2GPRz29XHUrlRBp9Op4JMRpJf9j/Vdkr0lP49qGaqFVrCkB4rrAn1A==}
 
-  vega-functions@6.2.7:
-    resolution: {integrity: sha512-tZtNr1WFGvKYWn8IBJtKqJqp3vBZfITw0e507qI+TTf1DemOqmbQPbRHy+RwOp6PrIZH0fmvhAaVJ8TAyzQtJQ==}
+  vega-format@3.0.0:
+    resolution: {integrity: sha512-Zf8Uc6ffXU2XmohpQUK6obgspMQq2YL5imzMyNJ6A1nRvqRh3M37bGm8V9emqbWmbpr6Ru520L1ibLlq1TOIqA==}
 
-  vega-geo@5.2.0:
-    resolution: {integrity: sha512-/V4eIKG3sUuHuet1+iqNwocZdjINFL3NdVyQN36izEqoLHr3yx01OV+34TCyBLvKTMsdbCPp+IgO3rrRn9Fufg==}
+  vega-functions@6.2.8:
+    resolution: {integrity: sha512-inVOgXcQ8TNvEVzcJ4z1Chb5M3DgUiqBRGfZr/7E2jc93uo/4j+LKRlUVO4HkTYWMnTLFBEI7MzgQbNAMMVHOg==}
 
-  vega-hierarchy@5.1.8:
-    resolution: {integrity: sha512-MWNLpW6hGCpnyPa5mlIwkMin/Jx6YsMV+Ba9MYLsWoLxV5Qzoz+ozrEvOXSADBo75u/g585N02qnLar4wfYU5A==}
+  vega-geo@5.2.1:
+    resolution: {integrity: sha512-wB3U1W2Ei7nhLQP1qQTB6JszVn2RunLioGDbKmAOAMdG5Hnhwyq5msn9cve1A2tmInt1DYVtwvMM5VY4YBwthw==}
 
-  vega-label@2.1.9:
-    resolution: {integrity: sha512-xNqYVrqeY4148gC63Vj/krFq3TvWxWVrTVEircC3xQJziada0V4f682b3TwdAVt4rutf0/+QtdpH2EYvsYnJ8w==}
+  vega-hierarchy@5.1.9:
+    resolution: {integrity: sha512-TRmccyGhAQeqq2/0ht2+5cZsQQk47oV5LWr3avwfd3sdpc1nLYUaF0RlQ1iyOiSvVsuV7skkkLtZDLLyypw9sA==}
+
+  vega-label@2.1.10:
+    resolution: {integrity: sha512-/RXBBrQSWGK12GbdC3TqtqCl7gmHJK7m+c4/yhw6kpfnud+w007DEELEBf3kjXo0K5QN29A9UOfVf5CwJ3O+KA==}
 
   vega-lite@6.6.0:
     resolution: {integrity: sha512-DxKaxBjoswcTcDK1Yq65VfJL3mrtzKfuZYlQg3julv27Bv5XsrcYycyFHFpdUp/Y/m4ibHAKslG9HxdZY7vWDA==}
@@ -3010,29 +3022,29 @@ packages:
     peerDependencies:
       vega: ^6.5.0
 
-  vega-loader@5.1.8:
-    resolution: {integrity: sha512-o3K8ZlF5/IT8bedmn739VxDZxv/9ea7fOK2wMio4dDHa5MH6ldIbJpE+ZFyLILLloXHBhMIXmQ6ikXIIjLdg2Q==}
+  vega-loader@5.1.9:
+    resolution: {integrity: sha512-tjEp7Ndv3BOg6TMDZ0pR/3On3hkI2NvlUeTr1+6orT8zi/ZrfTNLB1J+9CowSljEcbq2sF0Bw/qtO852R3FonA==}
 
-  vega-parser@7.1.8:
-    resolution: {integrity: sha512-DjCliexC+oNtZFrPA94eisEuBhSj013PrK4dekXZt1dt6HBw4/wyXb+f/sMhlOKJbtaazgUP7OJFpv88YEOOSQ==}
+  vega-parser@7.1.9:
+    resolution: {integrity: sha512-rEQKgY+gRJZKBsKbPcPyeYQoFJ9QILPQ/r4Pd8YnnXDi7AaJD0ohlDxsUUwiUzPzdWol1Kdwz5R6+v8zqYv3wg==}
 
   vega-projection@2.1.9:
     resolution: {integrity: sha512-x2fj0ar/TxTrbf3P2qQ6LIlpKzvpZ0B5uJ5dIm4K2J1FoKlYNUFNZoKnnrIq1W91267OVL+APKXM73zAar9v1A==}
 
-  vega-regression@2.1.9:
-    resolution: {integrity: sha512-62BTq1TVt5pvtKG6EZLR5TZ5LL7g1FjrITLeJrTlxPZb+5+HxGMya+7lCxREg0aPAwIB4r/KhjisFFGRDsTH9w==}
+  vega-regression@2.1.10:
+    resolution: {integrity: sha512-PZM2J3RumTWI9w2Kn5dujGRSKBu6e22nwf7bFx+Nt2l/JWszaFWtTPZqCMCy0rxBI92mWCygQ4xoSLWOn+fSqw==}
 
-  vega-runtime@7.1.8:
-    resolution: {integrity: sha512-r76TXyiOtqHcLj6NhLe/1F40X3ETQiHdHrdgFQrs9YW4q2m96zo2AhECWq94AKXr5fzpOKoOcdehqY80JfJtEg==}
+  vega-runtime@7.1.9:
+    resolution: {integrity: sha512-jIGchJjqgMKHTGP7kzL8IAtIZo4POgWz3dgW3edbDYUwOHWcERGT/m12pbO8coqIXF5OGVKoYOOqw0nN8xEvBg==}
 
   vega-scale@8.2.1:
     resolution: {integrity: sha512-d+sAUPx9r41wgSDiOVV6jaR2epTvdwq0eXNPfILCCjqLNV1xKS/Zpqf+pEvStHF2q9l6M2SS9lYoKiBhDLgwWw==}
 
-  vega-scenegraph@5.4.0:
-    resolution: {integrity: sha512-4d2zaO7Y/mwi+54ulqrZ8pBREhIIXBBaKmEqKc/EU9nTpeHOrWrUbnbYO6GrnCgJphocL16vKxLJkwKujg2t5g==}
+  vega-scenegraph@5.4.1:
+    resolution: {integrity: sha512-2MVR2Y4lxRSfhv25dSSMnmkkZhHfBf7ZwSfzE1RDJej20D4STltZdttH5iz4i5np8dwWwgZZOW3/2s7hYO7Diw==}
 
-  vega-selections@6.1.10:
-    resolution: {integrity: sha512-wdexlkosT7TEHhA59p/f02g0wHRx/8gQx2vDo8ubTgKBjw1uxLZS2LxoZfN9EwrNDwdci4rVEv8tTySb5M61WA==}
+  vega-selections@6.1.11:
+    resolution: {integrity: sha512-KiA5HhJKRG9DAdbQj/5Q3wF4eMJ1Hh8uwp/tYnSap6vpAi1R+XSo54hFoWWNX8zqhfPQxUT7WPh9m8k7Yahymw==}
 
   vega-statistics@2.0.3:
     resolution: {integrity: sha512-+RNVxZVWuniGndqph/WHANAlMbTza0CZijT7+HqTbIsMfl92ofPIaCTMD82ujuMHxdEHTVKIt3ewhT914HZ7+w==}
@@ -3040,29 +3052,29 @@ packages:
   vega-time@3.3.7:
     resolution: {integrity: sha512-Z9xXbjtG+eMf24JbjfHt7OhltLAhv81BOWiyc7gW+u/Y9A4QSk2alFdaQvEqrljuMQUWfBeMGEY+iwPpiCFUVg==}
 
-  vega-transforms@5.2.8:
-    resolution: {integrity: sha512-l2jC+QQGpf8h57sK+qb4Noc6HV4/f6crqeDwJw6vfAcKCr19W1ld/GwkPo3+W+08zozHoo/zxQtxu7TcfKQO0g==}
+  vega-transforms@5.2.9:
+    resolution: {integrity: sha512-P292AATpMFf9gdRyOgxPxoFa/BTwJ0osQ2cl90PyOQLKuNUSkZSNDGd8g6S14DvhFiaVzV5uG75AZC6risoR0w==}
 
-  vega-typings@2.4.0:
-    resolution: {integrity: sha512-ivI78ytx/JEHyJrv0mGWhbTsIAEuXgaOpYYHk97t98PzWieAcwxxKk/eA5pmek8mbWcW30MOReUP3Ln2ntxf/A==}
+  vega-typings@2.4.1:
+    resolution: {integrity: sha512-MEmrIGQ9c80ftLt5ZVbNID9UedMbzxtcSluc3JpTZCyIG9ssQ1dcOxfy01goTquxecL1tly3A64xAQNI3XMqFg==}
 
   vega-util@2.2.1:
     resolution: {integrity: sha512-Bnmo+T6uo4Asb0hbuumBQBzopQ0ihB4qmeuRp9Dd4vLOvBfmMaZb4alsXQqGV+wU6fZox57dJPJ4hdc7utksbA==}
 
-  vega-view-transforms@5.2.7:
-    resolution: {integrity: sha512-VefZNpq1O/TUO6hnUaRSSVD9BGfvTG/HEzD8uNBQ5NKcrQBpKlQMQjFDr17f8rEukvVp7G35Iu43KREo8NLzqA==}
+  vega-view-transforms@5.2.8:
+    resolution: {integrity: sha512-6ThJDUMuGgky58NJR8WUJbXAc/1nnS3JtyvlKNUY0xXzquFB1PsuQcAHO7bb26OCQeIkn/+7MQPvWvzAeR72sA==}
 
-  vega-view@6.2.6:
-    resolution: {integrity: sha512-86dDKbvAiL1J9tnOs5im9Q7JAXIDp3eZa4qMiz7XPdCL0PYNBnuhIjjHNhmZRexDVjV/sCHz57bxeE9qgzZQjA==}
+  vega-view@6.2.7:
+    resolution: {integrity: sha512-9WWNY2uCDcc3qReUtX28qsXRCMzD9HUdLeo+L5YfRDk5UO6aHVk0uR7ipQj41vVLvOQN/6uOeEh+uWRUA/Y34g==}
 
-  vega-voronoi@5.1.8:
-    resolution: {integrity: sha512-v/V6TtRM0yWvGQKkSdYfbUrKYO3VJ9ehNjhz5YvRgJCj9L7uyL7u9JbmloTknbfnm0SPr6rp8Kz24gohsXUg4A==}
+  vega-voronoi@5.1.9:
+    resolution: {integrity: sha512-7PrrGkDi5JqTxmio9661ULUw7PODpcy/QnMyc2NIqyY44AB3nY2twadMeQUAqKAtTMyl+2gqRdpge03+cE3b4g==}
 
-  vega-wordcloud@5.1.8:
-    resolution: {integrity: sha512-muAHcT18ZKmY4Y4woCyHIfhmYcZVWWb+YGcZiiipLqB7kFq1SOoL6XtOjFgrw/bxs/qTL7WnDq/NGbvrlMMQHQ==}
+  vega-wordcloud@5.1.9:
+    resolution: {integrity: sha512-DnlfGS73U5WzbReuVT0QvneFh9KujYstVuw7AJXHmJgklzMHgXWgNYacwxT68RuflIBj4PO9VP6NKYzgD8gMDQ==}
 
-  vega@6.5.0:
-    resolution: {integrity: sha512-PUXDp+JTqx2XbskDKb5nElmHQV2crMFqX8nr8G1bpNkT+kJDc1T9HHOEALmn6Z7feTpYhCXk9Z78nAdQX+S2BA==}
+  vega@6.5.1:
+    resolution: {integrity: sha512-RZYWcXhZqxGsE/SJb8SPG73BYtyDh7IOjnrdFvY5PT66UhLT6EGVkMxPb03eTmsVKDS7/qy+7s8KTXuvkQYD2A==}
 
   vite@8.4.6:
     resolution: {integrity: sha512-b1z0zEJbkB03Zew5iB1JBhEDjfukt/W8pSMyfe+nkXt6H5Etws8QMNrupnu2+sbvy8zwHmW7He47DrYXSgpdAw==}
@@ -3228,8 +3240,8 @@ packages:
     resolution: {integrity: sha512-rVksvsnNCdJ/ohGc6xgPwyN8eheCxsiLM8mxuE/t/mOVqJewPuO1miLpTHQiRgTKCLexL4MeAFVagts7HmNZ2Q==}
     engines: {node: '>=10'}
 
-  zod@4.7.3:
-    resolution: {integrity: sha512-N4x3/CJyZ+SUb0j05mCS8dRe/mL6/w+GfKgDUOInZ1SodEziD5XvzyuvjafW3T1zQsOFm0BFiXnY+DzH99U79g==}
+  zod@4.7.4:
+    resolution: {integrity: sha512-Zg2ELt04O4gl2YtJPEsC5je428+/edPpaegUxHdqZ39kj+NrVK3wQVhm10bcAXkr5fRwSLjLrExl6IiUnJnJyA==}
 
 snapshots:
 
@@ -3510,9 +3522,9 @@ snapshots:
       protobufjs: 7.6.6
       yargs: 17.7.3
 
-  '@hono/node-server@2.2.0(hono@5.0.9)':
+  '@hono/node-server@2.2.0(hono@5.0.10)':
     dependencies:
-      hono: 5.0.9
+      hono: 5.0.10
 
   '@istanbuljs/schema@0.1.6': {}
 
@@ -3867,10 +3879,10 @@ snapshots:
 
   '@preact/signals-core@1.15.0': {}
 
-  '@preact/signals@2.12.0(preact@11.3.0)':
+  '@preact/signals@2.12.0(preact@11.3.1)':
     dependencies:
       '@preact/signals-core': 1.15.0
-      preact: 11.3.0
+      preact: 11.3.1
 
   '@protobufjs/aspromise@1.1.2': {}
 
@@ -3986,6 +3998,10 @@ snapshots:
     dependencies:
       '@types/deep-eql': 4.0.2
       assertion-error: 2.0.1
+
+  '@types/d3-format@3.0.4': {}
+
+  '@types/d3-time-format@4.0.3': {}
 
   '@types/deep-eql@4.0.2': {}
 
@@ -4444,13 +4460,13 @@ snapshots:
 
   fastify-plugin@6.0.1: {}
 
-  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.3):
+  fastify-type-provider-zod@7.0.0(@fastify/swagger@9.10.0(supports-color@10.2.2))(fastify@5.12.10)(openapi-types@12.1.3)(zod@4.7.4):
     dependencies:
       '@fastify/error': 4.3.0
       '@fastify/swagger': 9.10.0(supports-color@10.2.2)
       fastify: 5.12.10
       openapi-types: 12.1.3
-      zod: 4.7.3
+      zod: 4.7.4
 
   fastify@5.12.10:
     dependencies:
@@ -4506,7 +4522,7 @@ snapshots:
       package-manager-detector: 1.11.0
       parse-standard-args: 0.7.0
       tinyexec: 1.6.0
-      zod: 4.7.3
+      zod: 4.7.4
 
   fsevents@2.3.3:
     optional: true
@@ -4535,7 +4551,7 @@ snapshots:
 
   highlight.js@10.7.3: {}
 
-  hono@5.0.9: {}
+  hono@5.0.10: {}
 
   html-escaper@2.0.2: {}
 
@@ -4550,7 +4566,7 @@ snapshots:
     dependencies:
       safer-buffer: 2.1.2
 
-  immer@11.2.26: {}
+  immer@11.2.28: {}
 
   index-to-position@1.2.0: {}
 
@@ -4943,7 +4959,7 @@ snapshots:
       picocolors: 1.1.1
       source-map-js: 1.3.0
 
-  preact@11.3.0: {}
+  preact@11.3.1: {}
 
   process-warning@5.1.1: {}
 
@@ -5234,112 +5250,121 @@ snapshots:
 
   validate-npm-package-name@5.0.1: {}
 
-  vega-canvas@2.0.3:
+  vega-canvas@2.0.4:
     dependencies:
       vega-util: 2.2.1
 
-  vega-crossfilter@5.1.9:
+  vega-crossfilter@5.1.10:
     dependencies:
       d3-array: 3.2.5
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-util: 2.2.1
 
-  vega-dataflow@6.1.9:
+  vega-dataflow@6.1.10:
     dependencies:
-      vega-format: 2.1.8
-      vega-loader: 5.1.8
+      vega-format: 3.0.0
+      vega-loader: 5.1.9
       vega-util: 2.2.1
 
-  vega-encode@5.2.7:
+  vega-encode@5.2.8:
     dependencies:
       d3-array: 3.2.5
       d3-interpolate: 3.0.2
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-scale: 8.2.1
       vega-util: 2.2.1
 
   vega-event-selector@4.0.0: {}
+
+  vega-event-selector@5.0.0: {}
 
   vega-expression@6.2.7:
     dependencies:
       '@types/estree': 1.0.11
       vega-util: 2.2.1
 
-  vega-force@5.1.8:
+  vega-expression@6.2.8:
     dependencies:
-      d3-force: 3.0.1
-      vega-dataflow: 6.1.9
+      '@types/estree': 1.0.11
       vega-util: 2.2.1
 
-  vega-format@2.1.8:
+  vega-force@5.1.9:
     dependencies:
+      d3-force: 3.0.1
+      vega-dataflow: 6.1.10
+      vega-util: 2.2.1
+
+  vega-format@3.0.0:
+    dependencies:
+      '@types/d3-format': 3.0.4
+      '@types/d3-time-format': 4.0.3
       d3-array: 3.2.5
       d3-format: 3.1.3
       d3-time-format: 4.1.1
       vega-time: 3.3.7
       vega-util: 2.2.1
 
-  vega-functions@6.2.7:
+  vega-functions@6.2.8:
     dependencies:
       d3-array: 3.2.5
       d3-color: 3.1.1
       d3-ease: 3.0.2
       d3-geo: 3.1.2
-      vega-dataflow: 6.1.9
-      vega-expression: 6.2.7
+      vega-dataflow: 6.1.10
+      vega-expression: 6.2.8
       vega-scale: 8.2.1
-      vega-scenegraph: 5.4.0
-      vega-selections: 6.1.10
+      vega-scenegraph: 5.4.1
+      vega-selections: 6.1.11
       vega-statistics: 2.0.3
       vega-time: 3.3.7
       vega-util: 2.2.1
 
-  vega-geo@5.2.0:
+  vega-geo@5.2.1:
     dependencies:
       d3-array: 3.2.5
       d3-color: 3.1.1
       d3-geo: 3.1.2
-      vega-canvas: 2.0.3
-      vega-dataflow: 6.1.9
+      vega-canvas: 2.0.4
+      vega-dataflow: 6.1.10
       vega-projection: 2.1.9
       vega-statistics: 2.0.3
       vega-util: 2.2.1
 
-  vega-hierarchy@5.1.8:
+  vega-hierarchy@5.1.9:
     dependencies:
       d3-hierarchy: 3.1.3
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-util: 2.2.1
 
-  vega-label@2.1.9:
+  vega-label@2.1.10:
     dependencies:
-      vega-canvas: 2.0.3
-      vega-dataflow: 6.1.9
-      vega-scenegraph: 5.4.0
+      vega-canvas: 2.0.4
+      vega-dataflow: 6.1.10
+      vega-scenegraph: 5.4.1
       vega-util: 2.2.1
 
-  vega-lite@6.6.0(vega@6.5.0):
+  vega-lite@6.6.0(vega@6.5.1):
     dependencies:
       json-stringify-pretty-compact: 4.0.0
       tslib: 2.8.1
-      vega: 6.5.0
+      vega: 6.5.1
       vega-event-selector: 4.0.0
       vega-expression: 6.2.7
       vega-util: 2.2.1
       yargs: 18.2.1
 
-  vega-loader@5.1.8:
+  vega-loader@5.1.9:
     dependencies:
       d3-dsv: 3.0.2
       topojson-client: 3.1.0
-      vega-format: 2.1.8
+      vega-format: 3.0.0
       vega-util: 2.2.1
 
-  vega-parser@7.1.8:
+  vega-parser@7.1.9:
     dependencies:
-      vega-dataflow: 6.1.9
-      vega-event-selector: 4.0.0
-      vega-functions: 6.2.7
+      vega-dataflow: 6.1.10
+      vega-event-selector: 5.0.0
+      vega-functions: 6.2.8
       vega-scale: 8.2.1
       vega-util: 2.2.1
 
@@ -5349,16 +5374,16 @@ snapshots:
       d3-geo-projection: 4.0.1
       vega-scale: 8.2.1
 
-  vega-regression@2.1.9:
+  vega-regression@2.1.10:
     dependencies:
       d3-array: 3.2.5
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-statistics: 2.0.3
       vega-util: 2.2.1
 
-  vega-runtime@7.1.8:
+  vega-runtime@7.1.9:
     dependencies:
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-util: 2.2.1
 
   vega-scale@8.2.1:
@@ -5370,19 +5395,19 @@ snapshots:
       vega-time: 3.3.7
       vega-util: 2.2.1
 
-  vega-scenegraph@5.4.0:
+  vega-scenegraph@5.4.1:
     dependencies:
       d3-path: 3.1.1
       d3-shape: 3.2.1
-      vega-canvas: 2.0.3
-      vega-loader: 5.1.8
+      vega-canvas: 2.0.4
+      vega-loader: 5.1.9
       vega-scale: 8.2.1
       vega-util: 2.2.1
 
-  vega-selections@6.1.10:
+  vega-selections@6.1.11:
     dependencies:
       d3-array: 3.2.4
-      vega-expression: 6.2.7
+      vega-expression: 6.2.8
       vega-util: 2.2.1
 
   vega-statistics@2.0.3:
@@ -5395,83 +5420,83 @@ snapshots:
       d3-time: 3.1.1
       vega-util: 2.2.1
 
-  vega-transforms@5.2.8:
+  vega-transforms@5.2.9:
     dependencies:
       d3-array: 3.2.5
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-statistics: 2.0.3
       vega-time: 3.3.7
       vega-util: 2.2.1
 
-  vega-typings@2.4.0:
+  vega-typings@2.4.1:
     dependencies:
       '@types/geojson': 7946.0.16
-      vega-event-selector: 4.0.0
-      vega-expression: 6.2.7
+      vega-event-selector: 5.0.0
+      vega-expression: 6.2.8
       vega-util: 2.2.1
 
   vega-util@2.2.1: {}
 
-  vega-view-transforms@5.2.7:
+  vega-view-transforms@5.2.8:
     dependencies:
-      vega-dataflow: 6.1.9
-      vega-scenegraph: 5.4.0
+      vega-dataflow: 6.1.10
+      vega-scenegraph: 5.4.1
       vega-util: 2.2.1
 
-  vega-view@6.2.6:
+  vega-view@6.2.7:
     dependencies:
       d3-array: 3.2.5
       d3-timer: 3.0.2
-      vega-dataflow: 6.1.9
-      vega-format: 2.1.8
-      vega-functions: 6.2.7
-      vega-runtime: 7.1.8
-      vega-scenegraph: 5.4.0
+      vega-dataflow: 6.1.10
+      vega-format: 3.0.0
+      vega-functions: 6.2.8
+      vega-runtime: 7.1.9
+      vega-scenegraph: 5.4.1
       vega-util: 2.2.1
 
-  vega-voronoi@5.1.8:
+  vega-voronoi@5.1.9:
     dependencies:
       d3-delaunay: 6.0.6
-      vega-dataflow: 6.1.9
+      vega-dataflow: 6.1.10
       vega-util: 2.2.1
 
-  vega-wordcloud@5.1.8:
+  vega-wordcloud@5.1.9:
     dependencies:
-      vega-canvas: 2.0.3
-      vega-dataflow: 6.1.9
+      vega-canvas: 2.0.4
+      vega-dataflow: 6.1.10
       vega-scale: 8.2.1
       vega-statistics: 2.0.3
       vega-util: 2.2.1
 
-  vega@6.5.0:
+  vega@6.5.1:
     dependencies:
-      vega-crossfilter: 5.1.9
-      vega-dataflow: 6.1.9
-      vega-encode: 5.2.7
-      vega-event-selector: 4.0.0
-      vega-expression: 6.2.7
-      vega-force: 5.1.8
-      vega-format: 2.1.8
-      vega-functions: 6.2.7
-      vega-geo: 5.2.0
-      vega-hierarchy: 5.1.8
-      vega-label: 2.1.9
-      vega-loader: 5.1.8
-      vega-parser: 7.1.8
+      vega-crossfilter: 5.1.10
+      vega-dataflow: 6.1.10
+      vega-encode: 5.2.8
+      vega-event-selector: 5.0.0
+      vega-expression: 6.2.8
+      vega-force: 5.1.9
+      vega-format: 3.0.0
+      vega-functions: 6.2.8
+      vega-geo: 5.2.1
+      vega-hierarchy: 5.1.9
+      vega-label: 2.1.10
+      vega-loader: 5.1.9
+      vega-parser: 7.1.9
       vega-projection: 2.1.9
-      vega-regression: 2.1.9
-      vega-runtime: 7.1.8
+      vega-regression: 2.1.10
+      vega-runtime: 7.1.9
       vega-scale: 8.2.1
-      vega-scenegraph: 5.4.0
+      vega-scenegraph: 5.4.1
       vega-statistics: 2.0.3
       vega-time: 3.3.7
-      vega-transforms: 5.2.8
-      vega-typings: 2.4.0
+      vega-transforms: 5.2.9
+      vega-typings: 2.4.1
       vega-util: 2.2.1
-      vega-view: 6.2.6
-      vega-view-transforms: 5.2.7
-      vega-voronoi: 5.1.8
-      vega-wordcloud: 5.1.8
+      vega-view: 6.2.7
+      vega-view-transforms: 5.2.8
+      vega-voronoi: 5.1.9
+      vega-wordcloud: 5.1.9
 
   vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1):
     dependencies:
@@ -5580,4 +5605,4 @@ snapshots:
 
   yocto-queue@0.1.0: {}
 
-  zod@4.7.3: {}
+  zod@4.7.4: {}
