@@ -31,7 +31,7 @@ const createManifest = (name: string) => ({
 
 const tsconfig = {
   compilerOptions: {
-    target: 'ES2025',
+    target: 'ESNext',
     module: 'NodeNext',
     types: ['node'],
     strict: true,
