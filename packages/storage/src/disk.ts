@@ -1,5 +1,6 @@
 // File system helpers that the log, the snapshots and the backups share.
 
+import type { EventEmitter } from 'node:events'
 import { readdirSync, statSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,6 +8,20 @@ import { join } from 'node:path'
 /** Stored data is not encrypted, so only its owner may access it. */
 export const privateFileMode = 0o600
 export const privateFolderMode = 0o700
+
+const heldFiles = new Set<FileHandle>()
+
+/**
+ * Opens a file that outlives the call which needs it, and keeps it reachable until it is closed. Node.js would
+ * otherwise terminate an application that has dropped its reference to the file's owner.
+ */
+export async function openAndHold(...args: Parameters<typeof open>): Promise<FileHandle> {
+  // Node's types omit that a `FileHandle` emits events.
+  const file = (await open(...args)) as FileHandle & EventEmitter
+  heldFiles.add(file)
+  file.once('close', () => heldFiles.delete(file))
+  return file
+}
 
 /** Reads `length` bytes starting at `offset`. The result is shorter only if the file ends first. */
 export async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {

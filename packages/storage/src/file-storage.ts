@@ -124,12 +124,10 @@ export class FileStorage implements Storage {
     const { snapshots, log, lock } = this.#opened
     await this.#draining
 
-    try {
-      await snapshots.close()
-      await log.close()
-    } finally {
-      await lock.release()
-    }
+    await using resources = new AsyncDisposableStack()
+    resources.defer(() => lock.release())
+    resources.defer(() => log.close())
+    resources.defer(() => snapshots.close())
   }
 
   async #drain(): Promise<void> {

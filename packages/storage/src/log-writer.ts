@@ -10,7 +10,7 @@
 import { closeSync, constants, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { privateFileMode, syncPath, writeAt } from './disk.ts'
+import { openAndHold, privateFileMode, syncPath, writeAt } from './disk.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { DirectoryGoneError } from './errors.ts'
 import { segmentName, spareName } from './format.ts'
@@ -53,19 +53,25 @@ export class LogWriter {
    */
   #next: Promise<OpenSegment> | null
 
-  private constructor(folder: string, space: DiskSpace, recovered: Recovered, next: OpenSegment) {
+  private constructor(folder: string, space: DiskSpace, recovered: Recovered) {
     this.#folder = folder
     this.#folderDescriptor = openSync(folder, 'r')
     this.#space = space
     this.#lastBatch = recovered.lastBatch
     this.#sealed = [...recovered.segments]
-    this.#next = Promise.resolve(next)
+    this.#next = createSegment(folder, space, this.segment + 1)
   }
 
   static async open(folder: string, space: DiskSpace, recovered: Recovered): Promise<LogWriter> {
-    const lastSegment = recovered.segments.at(-1) as number
-    const next = await createSegment(folder, space, lastSegment + 1)
-    return new LogWriter(folder, space, recovered, next)
+    const writer = new LogWriter(folder, space, recovered)
+
+    try {
+      await writer.#next
+      return writer
+    } catch (error) {
+      await writer.close()
+      throw error
+    }
   }
 
   /** Number of the current segment or, before the first `startNextSegment`, of the last recovered one. */
@@ -89,7 +95,8 @@ export class LogWriter {
 
     // If the background preparation failed, try again, because the disk may have room by now.
     const prepared = await this.#next?.catch(() => null)
-    const next = prepared ?? (await this.#prepareSegment(number))
+    if (!prepared) this.#next = this.#prepareSegment(number)
+    const next = (await this.#next) as OpenSegment
 
     if (this.#current !== null) {
       this.#sealed.push(this.#current.number)
@@ -167,9 +174,11 @@ export class LogWriter {
 
   async close(): Promise<void> {
     const next = await this.#next?.catch(() => null)
-    await next?.file.close()
-    await this.#current?.file.close()
-    closeSync(this.#folderDescriptor)
+
+    await using files = new AsyncDisposableStack()
+    files.adopt(this.#folderDescriptor, closeSync)
+    files.use(this.#current?.file)
+    files.use(next?.file)
   }
 
   async #prepareSegment(number: number): Promise<OpenSegment> {
@@ -255,5 +264,5 @@ async function openSegment(folder: string, number: number): Promise<OpenSegment>
 }
 
 function openForSyncedWrites(folder: string, segment: number): Promise<FileHandle> {
-  return open(join(folder, segmentName(segment)), constants.O_WRONLY | constants.O_DSYNC)
+  return openAndHold(join(folder, segmentName(segment)), constants.O_WRONLY | constants.O_DSYNC)
 }

@@ -62,8 +62,10 @@ async function assertOpenFails(
   code: QuorateErrorCode,
   ...patterns: RegExp[]
 ): Promise<void> {
-  const opening = openStorage(options)
-  const error = await opening.catch((thrown: unknown) => thrown)
+  const error = await openStorage(options).then(
+    (storage) => storage.close(),
+    (thrown: unknown) => thrown,
+  )
 
   assert.instance(error, QuorateError, 'openStorage must reject these options.')
   assert.is((error as QuorateError).code, code)

@@ -9,7 +9,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Position, SnapshotChunk, StoredSnapshot } from '@quorate/core/ports'
-import { privateFileMode, readAt, syncPath, writeAt } from './disk.ts'
+import { openAndHold, privateFileMode, readAt, syncPath, writeAt } from './disk.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { DamageError, damagedStorageError } from './errors.ts'
 import { receivingName, snapshotName, storageFolder } from './format.ts'
@@ -110,7 +110,7 @@ export class SnapshotWriter {
     if (this.#partial !== null) this.#space.release(this.#partial.fileBytes)
     await this.close()
 
-    const file = await open(join(this.#folder, receivingName), 'w', privateFileMode)
+    const file = await openAndHold(join(this.#folder, receivingName), 'w', privateFileMode)
     this.#partial = {
       file,
       fileBytes: 0,

@@ -3,12 +3,12 @@
 
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { type FileHandle, open, rm, stat, writeFile } from 'node:fs/promises'
+import { type FileHandle, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import { checkSignalOption, QuorateError } from '@quorate/core'
 import { otherBuildError } from '@quorate/core/internal/tools'
-import { privateFileMode } from '../disk.ts'
+import { openAndHold, privateFileMode } from '../disk.ts'
 import { OtherBuildError } from '../errors.ts'
 import { type CheckedBackup, checkBackup } from './check-backup.ts'
 import { InvalidBackupError, wrongFileError } from './errors.ts'
@@ -67,10 +67,10 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
 /** Opens the file, or a temporary copy if it is a pipe, because a backup has to be read more than once. */
 async function openSeekable(file: string, { signal }: LongWork): Promise<FileHandle> {
   const isPipe = file === standardInput || (await stat(file)).isFIFO()
-  if (!isPipe) return open(file, 'r')
+  if (!isPipe) return openAndHold(file, 'r')
 
   const copyPath = join(process.env['TMPDIR'] || '/var/tmp', `quorate-${randomUUID()}`)
-  const copy = await open(copyPath, 'wx+', privateFileMode)
+  const copy = await openAndHold(copyPath, 'wx+', privateFileMode)
 
   try {
     // Unlink the copy right away, so that it disappears when the handle is closed.
