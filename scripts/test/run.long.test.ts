@@ -38,6 +38,7 @@ const faulty: Readonly<Record<string, RegExp>> = {
   'exits-early': /Exiting early before testing is finished/,
   'passes-but-exits-with-3': /ended with 3/,
   killed: /ended with SIGSEGV/,
+  'open-file': /A file is still open[\s\S]*fixtures\/open-file\.ts:\d+/,
   'leaves-daemon': /left running by a test: sleep 300/,
 }
 

@@ -2,11 +2,12 @@
 // the code again, which for most files takes longer than their tests.
 //
 // A file is finished when the event loop is empty, just as if it had the process to itself, so a file that
-// leaves a handle open hangs, and cannot disturb the next. After a failure the process exits, and batch.ts
-// starts another one for the remaining files.
+// leaves a socket or a timer behind hangs, and cannot disturb the next. An open `FileHandle` fails it too. After
+// a failure the process exits, and batch.ts starts another one for the remaining files.
 
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { describeOpenFiles } from './open-files.mjs'
 import { hasPassed, reset } from './strict-uvu.js'
 
 const files = process.argv.slice(2)
@@ -29,7 +30,15 @@ function restoreEnvironment() {
 }
 
 process.on('beforeExit', () => {
-  if (files.length === 0 || !hasPassed()) return
+  if (!hasPassed()) return
+
+  const openFiles = describeOpenFiles()
+  if (openFiles.length > 0) {
+    process.exitCode = 1
+    console.log(openFiles.join('\n'))
+    return
+  }
+  if (files.length === 0) return
 
   process.stdout.write('<next-file/>')
   reset()
