@@ -147,7 +147,11 @@ export async function play(workload: Workload<unknown>, journal: Journal, durati
     if (journal.isFine) await workload.beforeEpisode(episode)
     return journal.isFine
   }
-  const progressTimer = setInterval(() => printProgress(workload, journal), progressIntervalMs)
+
+  await using resources = new AsyncDisposableStack()
+  resources.defer(() => workload.close())
+  resources.defer(() => nemesis.close())
+  const progressTimer = resources.use(setInterval(() => printProgress(workload, journal), progressIntervalMs))
 
   let hasSucceeded = await awaitPhase(workload.start(), journal)
   if (hasSucceeded) hasSucceeded = await awaitPhase(nemesis.play(durationMs, prepareEpisode), journal)
@@ -160,9 +164,6 @@ export async function play(workload: Workload<unknown>, journal: Journal, durati
   clearInterval(progressTimer)
 
   await awaitPhase(workload.judge(), journal)
-
-  await nemesis.close()
-  await workload.close()
 }
 
 /** Resolves to whether a phase succeeded. An error is recorded in the journal instead of being thrown. */

@@ -40,7 +40,6 @@ import type { Service } from '../service/define-service.ts'
 import type { NodeHost, ServiceNode } from '../service/service-node.ts'
 import { Majority } from './majority.ts'
 import type { NodeOptions } from './options.ts'
-import type { Resources } from './resources.ts'
 
 /**
  * While commits are slow, a call may wait for the duration of this many commits (C2.7). Its entry must first
@@ -51,12 +50,20 @@ const commitsPerDeadline = 3
 export interface NodeBase {
   readonly definition: Service
   readonly options: NodeOptions
-  readonly resources: Resources
+
+  /** Everything that the node has opened. A failed start and a normal shutdown both release it, newest first. */
+  readonly resources: AsyncDisposableStack
+
   readonly log: Log | null
   readonly replica: Replica
 
   /** Returns the nodes in corosync.conf, or an empty list if the voters do not follow that file. */
   readonly listNodes: () => readonly ConfiguredNode[]
+}
+
+/** Releases a resource that has no dispose method, for `resources.adopt`. */
+export async function close(resource: { close(): unknown }): Promise<void> {
+  await resource.close()
 }
 
 interface Monitoring {
@@ -94,7 +101,7 @@ export function startMonitoring({
   listNodes,
 }: NodeBase): Monitoring {
   const eventLog = options.isQuiet && log?.level === 'info' ? log.child({}, { level: 'warn' }) : log
-  const timeline = resources.add(new Timeline(eventLog))
+  const timeline = resources.adopt(new Timeline(eventLog), close)
 
   const metrics = new Registry()
   countEvents(metrics, replica)
@@ -103,7 +110,10 @@ export function startMonitoring({
   const servesStaleReads = trackStaleReads(replica)
 
   const { machine, build = null } = definition
-  const status = resources.add(new GroupStatus(replica, machine, build, listNodes, timeline, options.stats))
+  const status = resources.adopt(
+    new GroupStatus(replica, machine, build, listNodes, timeline, options.stats),
+    close,
+  )
   measureLinks(metrics, () => status.ring.links)
   status.name = options.name ?? null
   if (options.playgroundUrl !== undefined) status.adaptProblems = adaptToPlayground
@@ -138,7 +148,7 @@ export function createSettings(
     log,
     record: (level, message, facts) => timeline.record({ kind: 'settings', level, message, facts }),
   })
-  return resources.add(settings)
+  return resources.adopt(settings, close)
 }
 
 /** Makes the status report problems with this node's settings and storage. */
@@ -161,7 +171,7 @@ export function createCallControl(
   const window = new CommandWindow()
 
   const graceMs = (): number => limits().deadlineMs
-  const majority = resources.add(new Majority(replica, graceMs, (error) => openCalls.fail(error)))
+  const majority = resources.adopt(new Majority(replica, graceMs, (error) => openCalls.fail(error)), close)
   const deadlineMs = (): number => Math.max(limits().deadlineMs, commitsPerDeadline * majority.latencyMs)
 
   return { limits, deadlineMs, openCalls, scheduler, memory, window, majority }
@@ -187,7 +197,7 @@ export function startAutopilot({ replica, status, settings, log, resources }: Co
     settings: settings.addForServer('voters.', voterSettings),
     log,
   })
-  resources.add(autopilot)
+  resources.adopt(autopilot, close)
 }
 
 /** Makes the status report problems with the group's fault tolerance. */
@@ -244,7 +254,10 @@ export function createRequestPath(components: Components, node: ServiceNode): Ap
 
   const insecure = options.insecure ?? false
   const hasUsers = definition.mounts.some(({ versions }) => versions.some(({ authenticate }) => authenticate))
-  const admission = resources.add(new Admission(node, { insecure, hasUsers, scheduler, log: failures.log }))
+  const admission = resources.adopt(
+    new Admission(node, { insecure, hasUsers, scheduler, log: failures.log }),
+    close,
+  )
 
   const dispatcherOptions: DispatcherOptions = {
     replica: components.replica,

@@ -53,6 +53,12 @@ function checkSupportsVersion({ version, previous }: Machine, groupVersion: numb
   checkSupportsVersion(previous, groupVersion)
 }
 
+/** Like `Promise.all`, but rejects only once all promises have settled, so that nothing is left half done. */
+async function waitForAll(promises: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(promises)
+  await Promise.all(promises)
+}
+
 export class DevGroup<M extends Machine> {
   /** Connects the nodes. Tests can use it to inject faults, such as partitions. */
   readonly network = new MemoryNetwork({ nodes: nodeids })
@@ -80,11 +86,7 @@ export class DevGroup<M extends Machine> {
     const group = new DevGroup(service, options)
     try {
       // Start the nodes together: a node that starts alone warns that the others are missing.
-      const results = await Promise.allSettled(nodeids.map((nodeid) => group.restart(nodeid)))
-      for (const result of results) {
-        if (result.status === 'rejected') throw result.reason
-      }
-
+      await waitForAll(nodeids.map((nodeid) => group.restart(nodeid)))
       await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
       return group
     } catch (error) {
@@ -198,9 +200,14 @@ export class DevGroup<M extends Machine> {
   }
 
   async close(): Promise<void> {
-    // Respond to all open requests before any replica closes: a response may need the other replicas.
-    await Promise.all(this.nodes.map(({ app }) => app.close()))
-    await Promise.all(this.nodes.map((node) => node.close()))
+    const { nodes } = this
+
+    try {
+      // Respond to all open requests before any replica closes: a response may need the other replicas.
+      await waitForAll(nodes.map(({ app }) => app.close()))
+    } finally {
+      await waitForAll(nodes.map((node) => node.close()))
+    }
     this.#running.clear()
   }
 

@@ -7,6 +7,7 @@
 import { liveConfig, MemoryMap, nodeList, quorum } from '@quorate/cmap-config'
 import { LocalMap } from '@quorate/cmap-config/internal'
 import { checkSignalOption, type Machine, openReplica, type Replica } from '@quorate/core'
+import { closeUnclaimed } from '@quorate/core/internal'
 import { Registry } from 'prom-client'
 import { openApp } from '../adapters/http/app.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
@@ -31,6 +32,7 @@ import {
   addPeerChecks,
   addToleranceCheck,
   type Components,
+  close,
   createCallControl,
   createHost,
   createRequestPath,
@@ -41,7 +43,6 @@ import {
   startMonitoring,
 } from './components.ts'
 import type { NodeOptions } from './options.ts'
-import { Resources } from './resources.ts'
 import { Services } from './services.ts'
 
 export type { NodeOptions }
@@ -83,7 +84,8 @@ export interface OpenNode<M extends Machine> {
 
 /**
  * Opens a node on your own transport, map and storage. Call `listen` to let it serve clients. Most
- * applications should use `startNode`, which provides all three.
+ * applications should use `startNode`, which provides all three. The node closes the storage, even if it fails
+ * to open.
  *
  * @throws {QuorateError} `Aborted` if the signal fired before the replica was open, or any other error of
  * `openReplica`
@@ -92,34 +94,32 @@ export async function openNode<M extends Machine>(
   service: Service<M>,
   options: NodeOptions,
 ): Promise<OpenNode<M>> {
+  const { storage } = options
+
+  await using resources = new AsyncDisposableStack()
+  resources.defer(() => closeUnclaimed(storage))
   checkSignalOption(options)
 
-  const resources = new Resources()
-  try {
-    const components = await joinGroup(service, options, resources)
-    return await startServices<M>(components)
-  } catch (error) {
-    await resources.close()
-    throw error
-  }
+  const components = await joinGroup(service, options, resources)
+  return await startServices<M>(components)
 }
 
 /** Opens the replica and everything else that makes this node a member of its group. */
 async function joinGroup(
   definition: Service,
   options: NodeOptions,
-  resources: Resources,
+  resources: AsyncDisposableStack,
 ): Promise<Components> {
   const { group, transport, map, log = createLog({ level: 'warn' }) } = options
 
   // Read the configuration first, because a new group may need it to choose its voters.
-  const localMap = resources.add(await openLocalMap(options))
+  const localMap = resources.adopt(await openLocalMap(options), close)
   const followsNodeList = map !== undefined && options.voters === undefined
-  const nodeListConfig = followsNodeList ? resources.add(await liveConfig({ map, ...nodeList })) : null
+  const nodeListConfig = followsNodeList ? resources.use(await liveConfig({ map, ...nodeList })) : null
   const votersMax = followsNodeList ? readVotersMax(localMap) : undefined
   const listNodes = () => nodeListConfig?.value.nodes ?? []
 
-  const replica = resources.add(await openNodeReplica(definition.machine, options, votersMax))
+  const replica = resources.use(await openNodeReplica(definition.machine, options, votersMax))
   const base: NodeBase = { definition, options, resources, log, replica, listNodes }
   const monitoring = startMonitoring(base)
   const { status, timeline } = monitoring
@@ -134,7 +134,9 @@ async function joinGroup(
 
   // Start exchanging reports with the other nodes, and with the cluster's other services.
   await status.open(transport)
-  const otherGroups = options.meetsOtherGroups ? resources.add(new OtherGroups(replica, group)) : null
+  const otherGroups = options.meetsOtherGroups
+    ? resources.adopt(new OtherGroups(replica, group), close)
+    : null
   await otherGroups?.join(transport)
 
   const components: Components = { ...base, ...monitoring, ...callControl, settings, otherGroups }
@@ -143,7 +145,7 @@ async function joinGroup(
   // Follow corosync.conf from now on.
   if (followsNodeList) startAutopilot(components)
   if (map !== undefined) {
-    const quorumConfig = resources.add(await liveConfig({ map, ...quorum }))
+    const quorumConfig = resources.use(await liveConfig({ map, ...quorum }))
     addToleranceCheck(components, quorumConfig)
   }
   nodeListConfig?.on('change', ({ value }) => recordNodeList(timeline, value))
@@ -159,15 +161,15 @@ async function startServices<M extends Machine>(components: Components): Promise
 
   // The host and the endpoint depend on each other, so the host looks up the endpoint lazily.
   const host = createHost(components, (): string | null => endpoint.url ?? null)
-  const rootNode = resources.add(new ServiceNode(replica, host))
+  const rootNode = resources.adopt(new ServiceNode(replica, host), close)
   measure(rootNode, components.openCalls, () => status.show({ prefixes: null }).problems)
 
-  const services = resources.add(new Services(replica, host))
+  const services = resources.adopt(new Services(replica, host), close)
   const collectMetrics = (): Registry => Registry.merge([metrics, rootNode.metrics, ...services.metrics])
 
   const requestPath = createRequestPath(components, rootNode)
   const { app, endpoint, serve } = await openApp(rootNode, requestPath)
-  resources.add(app)
+  resources.adopt(app, close)
 
   const admin = mountAdmin(
     { machine, status, timeline, endpoint, collectMetrics },
@@ -186,7 +188,11 @@ async function startServices<M extends Machine>(components: Components): Promise
   components.settings.start()
 
   // Added last so that it runs first. Otherwise, nodes that stop together would report each other as missing.
-  resources.add({ close: components.stopReplicaReports })
+  resources.defer(components.stopReplicaReports)
+
+  // The start has succeeded, so the node takes over the resources from `openNode`.
+  const owned = resources.move()
+  let closing: Promise<void> | undefined
 
   return {
     replica,
@@ -197,9 +203,16 @@ async function startServices<M extends Machine>(components: Components): Promise
     listen: (port, address) => endpoint.listen(port, address),
     async listenForOperator(path) {
       const socket = await openOperatorSocket(app, path)
-      resources.add({ close: () => socket[Symbol.asyncDispose]() })
+      if (owned.disposed) {
+        await socket[Symbol.asyncDispose]()
+        throw new Error(`This node is closed, so it cannot serve ${path}`)
+      }
+      owned.use(socket)
     },
-    close: () => resources.close(),
+    close() {
+      closing ??= owned.disposeAsync()
+      return closing
+    },
   }
 }
 

@@ -21,3 +21,15 @@ export function claimStorage(storage: Storage | undefined, caller: string): void
   }
   claimed.add(storage)
 }
+
+/**
+ * Closes a storage unless a replica has claimed it. A function that takes a storage for `openReplica` needs this
+ * if it fails before that call.
+ */
+export async function closeUnclaimed(storage: Storage | undefined): Promise<void> {
+  // Callers without TypeScript may pass something that is not a `Storage`.
+  if (typeof storage?.close !== 'function' || claimed.has(storage)) return
+
+  claimed.add(storage)
+  await storage.close()
+}

@@ -1,5 +1,6 @@
 // An `openReplica` call that fails or is cancelled must not leak any resources.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -100,6 +101,31 @@ test('openReplica closes the storage if an option is invalid', async () => {
 
   // This throws if the last storage was left open.
   await disk.open().close()
+})
+
+test('a part that fails to close does not release the vote while the channel is still open', async () => {
+  const node = new MemoryNetwork({ nodes: [1] }).node(1)
+  const closed: string[] = []
+  const transport: Transport = {
+    ...node,
+    trackFailureDetection: async () => ({ ms: 1_000, close: () => Promise.reject(new Error('no daemon')) }),
+    voteLock: { take: async () => ({ release: async () => void closed.push('vote') }) },
+    async join(...args) {
+      const channel = await node.join(...args)
+      const close = channel.close.bind(channel)
+      channel.close = async () => {
+        await nextTurn()
+        await close()
+        closed.push('channel')
+      }
+      return channel
+    },
+  }
+  const replica = await openReplica({ machine: counter, group: 'g', transport, voters: [1] })
+
+  assert.match(await replica.close().then(String, String), 'no daemon')
+
+  assert.equal(closed, ['channel', 'vote'])
 })
 
 // A hung daemon never responds to the transport. The caller can cancel `openReplica` with `signal`.

@@ -5,7 +5,7 @@ import { QuorateError } from '../../errors.ts'
 import type { Machine } from '../../machine/define/machine.ts'
 import { MachineView } from '../../machine/history/machine-view.ts'
 import type { Storage } from '../../ports/storage.ts'
-import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../../ports/transport.ts'
+import type { DirectEvent, FailureDetection, TransportEvent } from '../../ports/transport.ts'
 import { isFirstRecord } from '../../protocol/new-group.ts'
 import { onAbort } from '../calls/call-options.ts'
 import { type LoopStorage, withOwner } from '../loop/loop-storage.ts'
@@ -123,42 +123,39 @@ function checkStoredRole({ role }: CompleteOptions, storage: LoopStorage | null)
 async function joinGroup<M extends Machine>(options: JoinOptions, nodeid: number): Promise<Replica<M>> {
   const { transport, group, machine, signal } = options
   let failureDetection: FailureDetection | undefined
-  let channel: Channel | undefined
   let runtime: ReplicaRuntime | undefined
 
-  try {
-    const tracking = transport.trackFailureDetection?.(() => runtime?.reporter.update())
-    if (tracking) {
-      failureDetection = await openUnlessAborted(signal, "while reading the transport's timeouts", tracking)
-    }
+  await using opened = new AsyncDisposableStack()
+  opened.defer(() => options.vote.release())
+  opened.defer(() => failureDetection?.close())
 
-    // The transport delivers its first event only after `join` resolves, by which time the runtime exists.
-    const listener = (event: TransportEvent | DirectEvent): void => runtime?.receive(event)
-
-    // The same listener receives the events of both the ring and the direct channel.
-    const joining = transport.join(group, listener, listener)
-    channel = await openUnlessAborted(signal, 'while joining the group', joining)
-
-    const { self } = channel
-    if (self.nodeid !== nodeid) {
-      throw new Error(
-        `This node's id changed from ${nodeid} to ${self.nodeid} during the join. Open the replica again`,
-      )
-    }
-
-    runtime = new ReplicaRuntime({ ...options, channel, failureDetection })
-    runtime.start(self)
-    if (runtime.ended !== null) throw withCodeOfCause(runtime.ended)
-
-    return new Replica<M>(runtime, new MachineView(machine))
-  } catch (error) {
-    try {
-      await Promise.all([channel?.close(), failureDetection?.close()])
-    } finally {
-      await options.vote.release()
-    }
-    throw error
+  const tracking = transport.trackFailureDetection?.(() => runtime?.reporter.update())
+  if (tracking) {
+    failureDetection = await openUnlessAborted(signal, "while reading the transport's timeouts", tracking)
   }
+
+  // The transport delivers its first event only after `join` resolves, by which time the runtime exists.
+  const listener = (event: TransportEvent | DirectEvent): void => runtime?.receive(event)
+
+  // The same listener receives the events of both the ring and the direct channel.
+  const joining = transport.join(group, listener, listener)
+  const channel = await openUnlessAborted(signal, 'while joining the group', joining)
+  opened.defer(() => channel.close())
+
+  const { self } = channel
+  if (self.nodeid !== nodeid) {
+    throw new Error(
+      `This node's id changed from ${nodeid} to ${self.nodeid} during the join. Open the replica again`,
+    )
+  }
+
+  runtime = new ReplicaRuntime({ ...options, channel, failureDetection })
+  runtime.start(self)
+  if (runtime.ended !== null) throw withCodeOfCause(runtime.ended)
+
+  // From here on, the runtime releases all three.
+  opened.move()
+  return new Replica<M>(runtime, new MachineView(machine))
 }
 
 /** Replaces the generic code of a stopped replica's error with that of its cause, if the cause has one. */

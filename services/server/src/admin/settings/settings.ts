@@ -200,8 +200,10 @@ export class Settings {
   }
 
   async close(): Promise<void> {
-    const resources = [...this.#ownerBySection.keys(), ...this.#configs]
-    for (const resource of resources) await resource.close()
+    await using resources = new AsyncDisposableStack()
+    for (const resource of [...this.#configs, ...this.#ownerBySection.keys()]) {
+      resources.defer(() => resource.close())
+    }
   }
 
   get #activeSections(): Section[] {

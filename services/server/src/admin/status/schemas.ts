@@ -70,9 +70,7 @@ export const report = z.object({
   groupId: nonNegativeInt
     .nullable()
     .default(null)
-    .describe(
-      "Random id of the node's group, which a recovery keeps; `null` if it has no group",
-    ),
+    .describe("Random id of the node's group, which a recovery keeps; `null` if it has no group"),
   recoveredMs: nonNegative
     .nullable()
     .default(null)

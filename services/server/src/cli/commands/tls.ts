@@ -165,7 +165,7 @@ class ReservedFile implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#handle.close()
+    await using _handle = this.#handle
     if (!this.#isWritten) await rm(this.#path)
   }
 }

@@ -88,24 +88,9 @@ async function openCorosyncNode<M extends Machine>(
   const { host, port, log } = options
   const storage = storagePath === undefined ? undefined : await openStorage({ path: storagePath })
 
-  async function open(): Promise<OpenNode<M>> {
-    try {
-      const advertise = chooseAdvertisedUrl(options)
-      return await openNode(service, {
-        ...options,
-        map,
-        stats,
-        transport,
-        storage,
-        meetsOtherGroups: true,
-        advertise,
-      })
-    } catch (error) {
-      // The replica normally closes the storage, but startup can fail before there is a replica.
-      await storage?.close()
-      throw error
-    }
-  }
+  const advertise = chooseAdvertisedUrl(options)
+  const open = (): Promise<OpenNode<M>> =>
+    openNode(service, { ...options, map, stats, transport, storage, meetsOtherGroups: true, advertise })
 
   return port === undefined ? open() : respondDuringReplay({ port, host, log }, open)
 }
