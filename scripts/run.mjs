@@ -1,11 +1,12 @@
 // The entry point of all npm scripts. It installs missing dependencies, and then starts a third-party tool or
 // one of our scripts. Most scripts run from source, but benchmarks use the built packages, which are a tenth
-// faster, and tests use the output of `test/compile.mjs`.
+// faster.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { bootstrap, root } from './bootstrap.mjs'
+import { testArguments } from './test/hooks.mjs'
 
 const scripts = {
   start: 'services/quorate/start/main.ts',
@@ -63,7 +64,7 @@ function runTools(commands, extraArgs = []) {
 }
 
 /** Builds whatever the script needs, and returns the Node.js options with which to start it. */
-async function prepare() {
+function prepare() {
   if (name === 'bench') {
     runTools(tools.build)
     return ['--import', 'tsx']
@@ -78,12 +79,7 @@ async function prepare() {
   // The playground needs the built page.
   if (name === 'example' && userArgs.includes('--dev')) runTools([buildPage])
 
-  if (!['test', 'check', 'coverage'].includes(name)) return fromSources
-
-  const { compileWorkspace } = await import('./test/compile.mjs')
-  await compileWorkspace()
-  const { testArguments } = await import('./test/hooks.mjs')
-  return testArguments
+  return ['test', 'check', 'coverage'].includes(name) ? testArguments : fromSources
 }
 
 bootstrap()
@@ -93,7 +89,7 @@ if (name in tools) {
   process.exit()
 }
 
-const loader = await prepare()
+const loader = prepare()
 const closedPipe = ['--import', new URL('closed-pipe.mjs', import.meta.url).href]
 
 // If this process dies, the IPC channel closes. The test runner then stops all processes that it has started.
