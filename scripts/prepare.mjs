@@ -6,16 +6,17 @@
 // repeats the dependencies and the commands of all packages, which scripts/checks/root-manifest.test.ts verifies.
 
 import { execFileSync } from 'node:child_process'
-import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { bootstrap, isInstalledByNpm, packageFolders, root } from './bootstrap.mjs'
+import { readPublishedManifest } from './published-manifest.ts'
 
 const copiesFolder = join(root, 'dist/packages')
 
 /** With these fields, a later `npm install` would install a second set of dependencies for each copy. */
 const omittedFields = ['dependencies', 'devDependencies', 'peerDependencies', 'peerDependenciesMeta', 'bin']
 
-const readManifest = (folder) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+const readManifest = (folder) => readPublishedManifest(join(root, folder, 'package.json'))
 
 /** npm hides this script's output while it installs a git URL, so we write to the terminal if there is one. */
 function showProgress(message) {
@@ -39,12 +40,12 @@ function linkOriginal(folder) {
 }
 
 function copyPackage(folder) {
-  const { publishConfig, ...manifest } = readManifest(folder)
+  const manifest = readManifest(folder)
   for (const field of omittedFields) delete manifest[field]
 
   const copy = join(copiesFolder, basename(folder))
   for (const path of manifest.files) cpSync(join(root, folder, path), join(copy, path), { recursive: true })
-  writeFileSync(join(copy, 'package.json'), `${JSON.stringify({ ...manifest, ...publishConfig }, null, 2)}\n`)
+  writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
 // pnpm runs this script whenever it installs the workspace, and so does `npx quorate` in a clone. Neither needs

@@ -95,7 +95,7 @@ test('a user of the testkit needs its optional peers only for the entry point of
   const { bin, exports } = readManifest('packages/testkit')
   const entryPoints: string[] = [
     ...Object.values<string>(bin).map((path) => path.replace('dist', 'src').replace(/js$/, 'ts')),
-    ...Object.values<Record<string, string>>(exports).map((paths) => paths['@quorate/source'] as string),
+    ...Object.values<Record<string, string>>(exports).flatMap((paths) => paths['@quorate/source'] ?? []),
   ]
   const imports = mapImports(sources)
 

@@ -56,9 +56,8 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
 
   for (const tarball of tarballs) {
     await run(tool('publint'), ['run', tarball, '--strict'])
-    // `tsc --init` of TypeScript 5.8 ignores `exports`, and needs `types` and `typesVersions`. Node.js can
-    // require ES modules.
-    await run(tool('attw'), [tarball, '--ignore-rules', 'cjs-resolves-to-esm'])
+    // Node.js can require ES modules.
+    await run(tool('attw'), [tarball, '--profile', 'node16', '--ignore-rules', 'cjs-resolves-to-esm'])
   }
 }
 

@@ -8,11 +8,14 @@ import { packageFolders, root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 
-/** Import specifiers of all packages, such as `@quorate/core/contracts`. Only bundlers use `./bundle`. */
+/**
+ * Import specifiers of all packages, such as `@quorate/core/contracts`. Only bundlers use `./bundle`, and
+ * `./internal/*` has only types.
+ */
 const entryPoints = packageFolders.flatMap((folder) => {
   const { name, exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
   return Object.keys(exports)
-    .filter((path) => path !== './bundle')
+    .filter((path) => path !== './bundle' && path !== './internal/*')
     .map((path) => `${name}${path.slice(1)}`)
 })
 

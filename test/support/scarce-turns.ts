@@ -1,7 +1,7 @@
 // Lets tests check the scheduler by counting instead of timing, so that the host's speed does not matter.
 // A *step* is a unit of work that the test reports, and a *turn* is one iteration of the event loop.
 
-import type { FairScheduler } from '@quorate/server/internal'
+import { FairScheduler } from '@quorate/server/internal'
 
 /** Until it is disposed, makes all schedulers in this process act as if one step used up a whole turn. */
 export class ScarceTurns implements Disposable {
@@ -13,18 +13,14 @@ export class ScarceTurns implements Disposable {
   #stepsInTurn = 0
   readonly #restore: () => void
 
-  /**
-   * @param scheduler the class that the nodes use. A test run has one copy in the sources, and one in the
-   * bundled package
-   */
-  constructor(scheduler: typeof FairScheduler) {
-    const { hasTime } = scheduler.prototype
+  constructor() {
+    const { hasTime } = FairScheduler.prototype
     const isTurnUnused = (): boolean => this.#stepsInTurn === 0
 
-    scheduler.prototype.hasTime = function () {
+    FairScheduler.prototype.hasTime = function () {
       return hasTime.call(this) && isTurnUnused()
     }
-    this.#restore = () => Object.assign(scheduler.prototype, { hasTime })
+    this.#restore = () => Object.assign(FairScheduler.prototype, { hasTime })
   }
 
   /** Records a step. It is bound to the instance, so that it can be passed as a callback. */

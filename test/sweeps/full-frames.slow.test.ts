@@ -3,7 +3,7 @@
 
 import { mock } from 'node:test'
 import { frameLimits } from '@quorate/client/internal'
-import { Dispatcher, FairScheduler } from '@quorate/server/internal'
+import { Dispatcher } from '@quorate/server/internal'
 import { type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
 import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
 import { ScarceTurns } from '@quorate/test-support/scarce-turns'
@@ -45,7 +45,7 @@ const inputs: Readonly<Record<string, object>> = {
 /** Returns the maximum number of calls that finished in one turn, or 0 if none reached the operation. */
 async function sendFullFrame(url: string, route: Route): Promise<number> {
   using socket = await RawSocket.open(url)
-  using turns = new ScarceTurns(FairScheduler)
+  using turns = new ScarceTurns()
   let started = 0
   let isWrapped = false
   const { prepare } = Dispatcher.prototype

@@ -43,13 +43,10 @@ test('a dependency on workspace:* is rejected', () => {
 })
 
 for (const folder of packageFolders) {
-  test(`${folder} publishes every export that it has in the workspace`, () => {
-    const manifest = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
-    for (const conditions of Object.values<Record<string, string>>(manifest.exports)) {
-      delete conditions['@quorate/source']
-    }
+  test(`${folder} exports the types that a user's declarations may have to name`, () => {
+    const { exports } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
 
-    equal(manifest.publishConfig.exports, { ...manifest.exports, './internal/*': { types: './dist/*.d.ts' } })
+    equal(exports['./internal/*'], { types: './dist/*.d.ts' })
   })
 }
 

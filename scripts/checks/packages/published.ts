@@ -25,9 +25,7 @@ export function tarballProblems(files: readonly string[]): string[] {
 export function manifestProblems({ exports, dependencies = {} }: Manifest): string[] {
   const exposed = Object.entries(exports)
     .filter(([, conditions]) => '@quorate/source' in conditions)
-    .map(
-      ([subpath]) => `exports["${subpath}"] leads to sources: publishConfig.exports must name every export.`,
-    )
+    .map(([subpath]) => `exports["${subpath}"] leads to sources, which packing must remove.`)
 
   const links = Object.entries(dependencies)
     .filter(([, version]) => version.startsWith('workspace:'))

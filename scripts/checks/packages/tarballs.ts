@@ -5,24 +5,54 @@ import { basename, join } from 'node:path'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { run, tool } from '@quorate/test-support/tools'
 import { packageFolders, root } from '@quorate/test-support/workspace'
+import { type PublishedManifest, readPublishedManifest } from '../../published-manifest.ts'
+
+interface PackOptions {
+  /** Folders of the packages to pack, with those that they depend on. Default: all. */
+  readonly only?: readonly string[] | undefined
+
+  /** Changes each manifest before it is packed. */
+  readonly edit?: (manifest: PublishedManifest) => void
+}
 
 /**
- * Builds packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack`
- * would keep `workspace:*` and ignore `publishConfig.exports`.
- *
- * @param only folders of the packages to pack, with those that they depend on. Default: all
+ * Builds packages of `workspace`, writes their tarballs into `folder`, and returns the tarballs' names. Uses
+ * pnpm, because `npm pack` would keep `workspace:*`.
  */
-async function packPackages(workspace: string, folder: string, only = packageFolders): Promise<void> {
+async function packPackages(
+  workspace: string,
+  folder: string,
+  { only = packageFolders, edit }: PackOptions = {},
+): Promise<string[]> {
   await run(tool('tsc'), ['-b', ...only.map((path) => `${path}/tsconfig.build.json`)], workspace)
   if (only.includes('services/page')) await run(tool('vite'), ['build', 'services/page'], workspace)
 
-  mkdirSync(folder, { recursive: true })
-  const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-  const pnpm = ['--yes', '--prefer-offline', packageManager]
+  const pnpm = ['--yes', '--prefer-offline', readManifest('.').packageManager]
+  const packed = temporaryFolder('packed')
 
   // pnpm's own closure would include optional peers, such as the server of the testkit.
   const filters = [...new Set(only.flatMap(withDependencies))].flatMap((path) => ['--filter', `{./${path}}`])
-  await run('npx', [...pnpm, '-r', ...filters, 'pack', '--pack-destination', folder], workspace)
+  await run('npx', [...pnpm, '-r', ...filters, 'pack', '--pack-destination', packed], workspace)
+
+  mkdirSync(folder, { recursive: true })
+  const names = readdirSync(packed)
+  for (const name of names) await repack(join(packed, name), join(folder, name), edit)
+  return names
+}
+
+/** Copies a tarball, with its manifest as it is published. */
+async function repack(source: string, target: string, edit: PackOptions['edit']): Promise<void> {
+  const contents = temporaryFolder('contents')
+  await run('tar', ['-xzf', source], contents)
+
+  const manifestPath = join(contents, 'package/package.json')
+  const manifest = readPublishedManifest(manifestPath)
+  edit?.(manifest)
+  writeFileSync(manifestPath, `${JSON.stringify(manifest, null, 2)}\n`)
+
+  // A package's tarball has no entries for folders, so name the files.
+  const files = await run('tar', ['-tzf', source])
+  await run('tar', ['-czf', target, ...files.trim().split('\n')], contents)
 }
 
 const readManifest = (folder: string) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
@@ -39,33 +69,18 @@ function withDependencies(folder: string): string[] {
  * no package manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code.
  * Returns the names of the tarballs.
  */
-export async function packUnpublished(folder: string, only?: readonly string[]): Promise<string[]> {
-  const packed = temporaryFolder('packed')
-  await packPackages(root, packed, only)
-
-  mkdirSync(folder, { recursive: true })
-  for (const tarball of readdirSync(packed)) {
-    const contents = temporaryFolder('contents')
-    await run('tar', ['-xzf', join(packed, tarball)], contents)
-    makeOwnDependenciesOptional(join(contents, 'package/package.json'))
-    await run('tar', ['-czf', join(folder, tarball), 'package'], contents)
-  }
-
-  return readdirSync(packed)
+export function packUnpublished(folder: string, only?: readonly string[]): Promise<string[]> {
+  return packPackages(root, folder, { only, edit: makeOwnDependenciesOptional })
 }
 
-function makeOwnDependenciesOptional(manifestPath: string): void {
-  const manifest = JSON.parse(readFileSync(manifestPath, 'utf8'))
-
+function makeOwnDependenciesOptional(manifest: PublishedManifest): void {
   for (const [name, version] of Object.entries(manifest.dependencies ?? {})) {
     if (!name.startsWith('@quorate/')) continue
 
-    delete manifest.dependencies[name]
+    delete manifest.dependencies?.[name]
     manifest.peerDependencies = { ...manifest.peerDependencies, [name]: version }
     manifest.peerDependenciesMeta = { ...manifest.peerDependenciesMeta, [name]: { optional: true } }
   }
-
-  writeFileSync(manifestPath, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
 /** Writes the tarballs into the folder `vendor` of a project, and installs them there. */
@@ -101,6 +116,6 @@ export async function packCopy(): Promise<{ workspace: string; tarballs: readonl
   symlinkSync(join(root, 'node_modules'), join(workspace, 'node_modules'))
 
   const folder = join(workspace, 'tarballs')
-  await packPackages(workspace, folder)
-  return { workspace, tarballs: readdirSync(folder).map((name) => join(folder, name)) }
+  const names = await packPackages(workspace, folder)
+  return { workspace, tarballs: names.map((name) => join(folder, name)) }
 }

@@ -10,7 +10,6 @@ import { equal, is } from 'uvu/assert'
 import { z } from 'zod'
 import { patientLimits } from '../../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf } from '../../index.ts'
-import { FairScheduler } from '../../overload/fair-scheduler.ts'
 import type { Call } from '../../service/call.ts'
 
 const machine = defineMachine({
@@ -73,7 +72,7 @@ const callCount = 20
 /** Starts the wait in all calls of a frame concurrently. Returns the most calls that resumed in one turn. */
 async function countPerTurn(wait: Handler, path: string, options: object): Promise<number> {
   using socket = await RawSocket.open(group.url(1))
-  using turns = new ScarceTurns(FairScheduler)
+  using turns = new ScarceTurns()
 
   handler = (call) => once(gate, 'open').then(() => wait(call).finally(turns.step))
   socket.sendFrame(callCount, path, { options })
