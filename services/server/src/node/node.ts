@@ -94,10 +94,10 @@ export async function openNode<M extends Machine>(
   service: Service<M>,
   options: NodeOptions,
 ): Promise<OpenNode<M>> {
-  const { storage } = options
-
   await using resources = new AsyncDisposableStack()
-  resources.defer(() => closeUnclaimed(storage))
+
+  // Callers without TypeScript may pass no options.
+  resources.defer(() => closeUnclaimed(options?.storage))
   checkSignalOption(options)
 
   const components = await joinGroup(service, options, resources)
