@@ -1239,10 +1239,7 @@ export interface NodeReport {
    * with prefixes.
    */
   readonly settings: Readonly<Record<string, string>> | null
-  /**
-   * Random id of the node's group, which a recovery keeps; `null` if it has no group. Default:
-   * null.
-   */
+  /** Random id of the node's group, which a recovery keeps; `null` if it has no group. Default: null. */
   readonly groupId: number | null
   /** Time of the last recovery of the node's group, in milliseconds since 1970; `null` if none. Default: null. */
   readonly recoveredMs: number | null
