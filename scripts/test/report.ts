@@ -1,5 +1,5 @@
 // Prints the results of a test run: a line for each finished file, the output of failed files, and the
-// totals. A file's exit code decides whether it passed, and uvu's summary tells us how many tests it had.
+// totals. A file passes if it exits with 0, and uvu's summary shows that each of its tests has passed.
 
 import { stripVTControlCharacters } from 'node:util'
 import type { FileResult } from './batch.ts'
@@ -44,7 +44,7 @@ export class Report {
     const summary = uvuSummary.exec(stripVTControlCharacters(output)) ?? []
     const [total = 0, passed = 0, skipped = 0] = summary.slice(1).map(Number)
 
-    const problem = findProblem(result, total + skipped)
+    const problem = findProblem(result, { passed, failed: total - passed, skipped })
     const failed = problem === null ? 0 : Math.max(total - passed, 1)
     const counts = { passed, failed, skipped }
     this.#files.push({ path, output, durationMs, counts })
@@ -88,12 +88,13 @@ export class Report {
 }
 
 /** Returns why a file failed, or `null` if it passed. */
-function findProblem({ output, end, hasTimedOut }: FileResult, testCount: number): string | null {
+function findProblem({ output, end, hasTimedOut }: FileResult, counts: Counts): string | null {
   const running = [...output.matchAll(announcement)].at(-1)?.[1]
 
   if (hasTimedOut) return describeHang(running)
   if (end !== 0) return running ? `ended with ${end} in ${running}` : `ended with ${end}`
-  return testCount === 0 ? 'ran no tests' : null
+  if (counts.failed > 0) return 'has tests that did not pass'
+  return counts.passed + counts.skipped === 0 ? 'ran no tests' : null
 }
 
 function printFailure({ path, output, predecessors }: FileResult, problem: string): void {

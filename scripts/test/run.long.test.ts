@@ -27,6 +27,7 @@ test('a failure lists the files that ran earlier in its process, and later files
 const faulty: Readonly<Record<string, RegExp>> = {
   failing: /is wrong/,
   'throws-details': /the service is down/,
+  'node-assertion': /Expected values to be strictly deep-equal/,
   'before-throws': /test\.before failed: Error: no cluster today/,
   'after-each-throws': /test\.after\.each failed: Error: cannot clean up/,
   'never-runs': /test: call run\(\) after the last test/,

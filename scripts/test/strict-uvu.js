@@ -5,6 +5,7 @@
 // `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that
 // runs directly.
 
+import { inspect } from 'node:util'
 import * as uvu from '../../node_modules/uvu/dist/index.mjs'
 import { isTestFile } from './hooks.mjs'
 
@@ -13,8 +14,8 @@ const problems = []
 /** Names of the suites that still need a call of `run()`. */
 const unrunSuites = new Map()
 
-/** uvu can print an error only if its field `details` is a string or missing. */
-const isPrintable = (error) => error instanceof Error && typeof (error.details ?? '') === 'string'
+/** uvu reliably prints only its own assertions. With another error, it may throw and lose the failure. */
+const makePrintable = (error) => (error?.name === 'Assertion' ? error : new Error(inspect(error)))
 
 /** Exits after the last suite, once uvu has printed its summary. */
 function exitAfterTests() {
@@ -44,7 +45,7 @@ function makeStrict(suite, name) {
         await announce(`the test "${title}"`, () => handler(context))
       } catch (error) {
         exitAfterTests()
-        throw isPrintable(error) ? error : new Error(`${error?.stack ?? error}`)
+        throw makePrintable(error)
       }
     })
   }
