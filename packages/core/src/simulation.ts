@@ -57,6 +57,7 @@ export { defineMachine } from './machine/define/define-machine.ts'
 export type { Machine } from './machine/define/machine.ts'
 export { isMachine, listVersions, lowestVersion } from './machine/define/versions.ts'
 export { trapModules } from './machine/determinism/guard.ts'
+export { createTemporalNow } from './machine/determinism/temporal-now.ts'
 export { protocolVersions } from './model/versions.ts'
 
 // Commands and their outcomes

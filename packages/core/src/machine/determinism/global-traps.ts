@@ -3,18 +3,15 @@
 //
 // The console remains available to a machine, because its methods return nothing.
 
-import { forbiddenGlobals, hints, type MemberRule } from './forbidden-calls.ts'
+import { listTrappedMembers, type TrappedMember } from './built-ins.ts'
 import { toPrintable } from './printable.ts'
-
-/** The reversible replacement of one property. */
-export interface Trap {
-  install(): void
-  remove(): void
-}
+import { createGetterTrap, createTrap, type RaiseViolation, type Trap } from './trap.ts'
+import { hints } from './treatments.ts'
+import { createZoneTraps } from './zone-traps.ts'
 
 /** The functions of guard.ts that the traps call. */
 interface Guard {
-  raiseViolation(call: string, hint: string): never
+  readonly raiseViolation: RaiseViolation
 
   /** Runs a permitted function, such as `console.log`, that makes forbidden calls internally. */
   withoutTraps<T>(run: () => T): T
@@ -41,6 +38,7 @@ const consoleMethods = [
 // `Date`, which must not outlive that test.
 const RealDate = Date
 const realParse = Date.parse
+const trappedMembers = listTrappedMembers('temporary')
 
 /** An ISO date without a time, such as `2020-02-03`. It is parsed as UTC, unless a space is next to it. */
 const isoDateOnly = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/
@@ -51,7 +49,8 @@ const timeZoneSuffix = /(Z|UTC?|GMT|[ECMP][SD]T|:\d\d(\.\d+)?\s*(UTC|GMT)?[+-]\d
 export function createGlobalTraps(guard: Guard): Trap[] {
   return [
     ...createDateTraps(guard),
-    ...forbiddenGlobals.flatMap((rule) => createFunctionTraps(rule, guard)),
+    ...createZoneTraps(guard.raiseViolation),
+    ...trappedMembers.flatMap((member) => createMemberTrap(member, guard) ?? []),
     ...consoleMethods.map((method) => createExemption(console, method, guard)),
 
     // Node.js itself emits warnings, for example about deprecated functions, via `process.nextTick`.
@@ -59,21 +58,17 @@ export function createGlobalTraps(guard: Guard): Trap[] {
   ]
 }
 
-function createFunctionTraps([object, label, names, hint]: MemberRule, guard: Guard): Trap[] {
-  const traps: Trap[] = []
+/** Returns `null` if the member cannot be replaced. */
+function createMemberTrap(member: TrappedMember, guard: Guard): Trap | null {
+  const { owner, name, label, hint, since, access } = member
+  const fail = () => guard.raiseViolation(label, hint)
+  if (access === 'read') return createGetterTrap(owner, name, fail, since)
 
-  for (const name of resolveNames(object, names)) {
-    const owner = findPropertyOwner(object, name)
-    if (owner === null) continue
+  const original = Object.getOwnPropertyDescriptor(owner, name)
+  if (!original?.writable || typeof original.value !== 'function') return null
 
-    const original = Object.getOwnPropertyDescriptor(owner, name)
-    if (!original?.writable || typeof original.value !== 'function') continue
-
-    // A proxy preserves the function's properties, such as `process.hrtime.bigint`, which has its own trap.
-    const fail = () => guard.raiseViolation(label === '' ? name : `${label}.${name}`, hint)
-    traps.push(createTrap(owner, name, new Proxy(original.value, { apply: fail, construct: fail })))
-  }
-  return traps
+  // A proxy preserves the function's properties, such as `process.hrtime.bigint`, which has its own trap.
+  return createTrap(owner, name, new Proxy(original.value, { apply: fail, construct: fail }), since)
 }
 
 /**
@@ -123,38 +118,4 @@ function createExemption(object: object, method: string, { withoutTraps }: Guard
     })
 
   return createTrap(object, method, print)
-}
-
-function createTrap(object: object, name: string, replacement: unknown): Trap {
-  const properties = object as Record<string, unknown>
-  let original: unknown
-  let wasOwnProperty = true
-
-  return {
-    install() {
-      // Read the original every time, because a test may have replaced it with a fake in the meantime.
-      original = properties[name]
-      wasOwnProperty = Object.hasOwn(properties, name)
-      properties[name] = replacement
-    },
-
-    remove() {
-      if (wasOwnProperty) properties[name] = original
-      else delete properties[name]
-    },
-  }
-}
-
-function resolveNames(object: object, names: readonly string[] | RegExp): readonly string[] {
-  if (!(names instanceof RegExp)) return names
-  return Object.getOwnPropertyNames(object).filter((name) => names.test(name))
-}
-
-/** Returns the object in the prototype chain that defines a property. */
-function findPropertyOwner(object: object, name: string): object | null {
-  let owner: object | null = object
-  while (owner !== null && !Object.hasOwn(owner, name)) {
-    owner = Object.getPrototypeOf(owner)
-  }
-  return owner
 }

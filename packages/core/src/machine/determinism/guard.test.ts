@@ -65,31 +65,21 @@ const forbiddenGlobals: readonly (readonly [() => unknown, RegExp])[] = [
   [() => new Intl.DateTimeFormat(), /Intl\.DateTimeFormat .*locale/],
 ]
 
-/** Node.js can be built without Temporal. */
-const { Temporal } = globalThis as {
-  readonly Temporal?: {
-    readonly Now: { instant(): unknown; timeZoneId(): unknown }
-    readonly Instant: { fromEpochMilliseconds(ms: number): object }
-  }
-}
+test('the clock, the time zone and the locale are forbidden in Temporal, too', () => {
+  const instant = Temporal.Instant.fromEpochMilliseconds(5)
 
-if (Temporal !== undefined) {
-  test('the clock, the time zone and the locale are forbidden in Temporal, too', () => {
-    const instant = Temporal.Instant.fromEpochMilliseconds(5)
+  const calls: readonly (readonly [() => unknown, RegExp])[] = [
+    [() => Temporal.Now.instant(), /Temporal\.Now\.instant .* use ctx\.now/],
+    [() => Temporal.Now.timeZoneId(), /Temporal\.Now\.timeZoneId /],
+    [() => instant.toLocaleString(), /Temporal\.Instant\.toLocaleString .*locale/],
+  ]
 
-    const calls: readonly (readonly [() => unknown, RegExp])[] = [
-      [() => Temporal.Now.instant(), /Temporal\.Now\.instant .* use ctx\.now/],
-      [() => Temporal.Now.timeZoneId(), /Temporal\.Now\.timeZoneId /],
-      [() => instant.toLocaleString(), /Temporal\.Instant\.toLocaleString .*locale/],
-    ]
-
-    for (const [call, message] of calls) assert.match(errorOf(() => runGuarded(call)).message, message)
-    assert.is(
-      runGuarded(() => `${instant}`),
-      '1970-01-01T00:00:00.005Z',
-    )
-  })
-}
+  for (const [call, message] of calls) assert.match(errorOf(() => runGuarded(call)).message, message)
+  assert.is(
+    runGuarded(() => `${instant}`),
+    '1970-01-01T00:00:00.005Z',
+  )
+})
 
 test('forbidden calls throw, and the error names the call and what to use instead', () => {
   for (const [call, message] of forbiddenGlobals) {

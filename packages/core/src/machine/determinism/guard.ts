@@ -1,19 +1,19 @@
 // The determinism guard, for development and tests. While a machine's function runs, any call whose result
-// could differ between replicas hits a trap and throws. Such a call is a violation, and forbidden-calls.ts
+// could differ between replicas hits a trap and throws. Such a call is a violation, and built-ins.ts
 // lists them.
 //
 // The guard does not detect:
 // - functions of Node's modules, such as `fs`, unless `trapModules` was called;
 // - functions that were saved before the machine ran, as in `const { now } = Date`;
-// - `process.env`, because libraries read their mode from it;
-// - promises, because a trap on `then` would also affect the promises of other code.
+// - whatever built-ins.ts lists as undetected, such as `process.env` and promises.
 
 import { QuorateError } from '../../errors.ts'
 import type { EntryRules } from '../run/entry-rules.ts'
-import { createGlobalTraps, type Trap } from './global-traps.ts'
+import { createGlobalTraps } from './global-traps.ts'
 import { installModuleTraps } from './module-traps.ts'
 import { acceptSharedObjects } from './shared-objects.ts'
-import { withSubstitutes } from './substitutes.ts'
+import { withSubstitutes, withTemporalSubstitutes } from './substitutes.ts'
+import type { Trap } from './trap.ts'
 
 /** Builds the error message for a forbidden call. `hint` says what a reducer should do instead. */
 type Explain = (call: string, hint: string) => string
@@ -36,6 +36,9 @@ let isArmed = false
 /** Remembered so that the running function fails even if it catches the error. */
 let firstViolation: QuorateError | null = null
 
+/** The running function has the traps up to this protocol version. */
+let armedVersion = 0
+
 let explainViolation = explainForMachine
 let globalTraps: readonly Trap[] | null = null
 let hasModuleTraps = false
@@ -52,7 +55,8 @@ export function runMachine<T>(guard: boolean, rules: EntryRules, run: () => T): 
   if (!wasInMachine) acceptSharedObjects()
 
   try {
-    if (guard) return runGuarded(run)
+    if (guard) return runWithTraps(run, explainForMachine, rules.trapsVersion)
+    if (rules.substitutesTemporal) return withTemporalSubstitutes(() => withSubstitutes(null, run))
     return rules.substitutesGlobals ? withSubstitutes(null, run) : run()
   } finally {
     isMachineRunning = wasInMachine
@@ -69,13 +73,18 @@ export function isInMachine(): boolean {
 }
 
 /**
- * Runs a function under the guard. A nested call simply runs under the outer call's guard.
+ * Runs a function under the guard, with all traps. A nested call simply runs under the outer call's guard.
  *
  * @throws {QuorateError} `Nondeterministic` if the function made a forbidden call
  */
 export function runGuarded<T>(run: () => T, explain: Explain = explainForMachine): T {
+  return runWithTraps(run, explain, Number.POSITIVE_INFINITY)
+}
+
+function runWithTraps<T>(run: () => T, explain: Explain, trapsVersion: number): T {
   if (isRunning) return run()
 
+  armedVersion = trapsVersion
   explainViolation = explain
   isRunning = true
   arm()
@@ -125,20 +134,24 @@ export function trapModules(): void {
   if (hasModuleTraps) return
   hasModuleTraps = true
 
-  installModuleTraps((call, hint) => {
-    if (isArmed) raiseViolation(call, hint)
+  installModuleTraps((call, hint, since) => {
+    if (isArmed && since <= armedVersion) raiseViolation(call, hint)
   })
 }
 
 function arm(): void {
   globalTraps ??= createGlobalTraps({ raiseViolation, withoutTraps })
-  for (const trap of globalTraps) trap.install()
+  for (const trap of globalTraps) {
+    if (trap.since <= armedVersion) trap.install()
+  }
   isArmed = true
 }
 
 function disarm(): void {
   isArmed = false
-  for (const trap of globalTraps ?? []) trap.remove()
+  for (const trap of globalTraps ?? []) {
+    if (trap.since <= armedVersion) trap.remove()
+  }
 }
 
 function withoutTraps<T>(run: () => T): T {

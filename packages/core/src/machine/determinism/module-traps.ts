@@ -2,32 +2,15 @@
 // those, too many to replace every time a machine runs, so the wrappers stay in place and let every call
 // through unless a machine is running. Only Quorate's processes install them (see `trapModules` in guard.ts).
 
-import { forbiddenExports, forbiddenMethods, forbiddenProperties, hints } from './forbidden-calls.ts'
+import { listTrappedMembers } from './built-ins.ts'
 
-type Members = Record<string, unknown>
+/** @param checkCall runs before every trapped call, and throws if a machine is running with this trap */
+export function installModuleTraps(checkCall: (call: string, hint: string, since: number) => void): void {
+  for (const { owner, name, label, hint, since, access } of listTrappedMembers('permanent')) {
+    if (!Object.getOwnPropertyDescriptor(owner, name)?.configurable) continue
 
-/** @param checkCall runs before every trapped call, and throws if a machine is running */
-export function installModuleTraps(checkCall: (call: string, hint: string) => void): void {
-  for (const [module, names, hint] of forbiddenExports) {
-    const moduleExports = loadBuiltin(module)
-    const label = module.replace('/', '.')
-    for (const name of listReplaceable(moduleExports, names)) {
-      trapCalls(moduleExports, name, () => checkCall(`${label}.${name}`, hint))
-    }
-  }
-
-  for (const [module, className, names] of forbiddenMethods) {
-    const { prototype } = loadBuiltin(module)[className] as { readonly prototype: Members }
-    const label = className.toLowerCase()
-    for (const name of listReplaceable(prototype, names)) {
-      trapCalls(prototype, name, () => checkCall(`${label}.${name}`, hints.io))
-    }
-  }
-
-  for (const [object, label, names, hint] of forbiddenProperties) {
-    for (const name of listReplaceable(object, names)) {
-      trapReads(object, name, () => checkCall(`${label}.${name}`, hint))
-    }
+    const trap = access === 'read' ? trapReads : trapCalls
+    trap(owner, name, () => checkCall(label, hint, since))
   }
 
   // Extend the traps to functions that ES modules have imported by name.
@@ -35,21 +18,9 @@ export function installModuleTraps(checkCall: (call: string, hint: string) => vo
   syncBuiltinESMExports()
 }
 
-/** Returns the exports of a built-in module, or an empty object if this build of Node.js lacks it. */
-function loadBuiltin(module: string): Members {
-  return (process.getBuiltinModule(module) ?? {}) as Members
-}
-
-/** Returns the names of the own properties that match a pattern and can be redefined. */
-function listReplaceable(object: object, pattern: RegExp): string[] {
-  return Object.entries(Object.getOwnPropertyDescriptors(object))
-    .filter(([name, descriptor]) => descriptor.configurable && pattern.test(name))
-    .map(([name]) => name)
-}
-
 /** Makes `check` run before every call of a function, with or without `new`. */
-function trapCalls(object: Members, name: string, check: () => void): void {
-  const original = object[name]
+function trapCalls(object: object, name: string, check: () => void): void {
+  const original: unknown = Reflect.get(object, name)
   if (typeof original !== 'function') return
 
   const wrapper: unknown = new Proxy(original, {

@@ -3,6 +3,9 @@
 // If a client chooses the names in `boards[board][key] = value`, then the board `__proto__` is
 // `Object.prototype`, and the board `constructor` is `Object`. No snapshot contains a write to them, and all
 // other code in the process sees it. We therefore compare these objects with a *baseline* after each call.
+//
+// Other prototypes, such as that of String, are not watched: a library that extends one when a reducer first
+// uses it would fail on one replica alone, and make stored data unopenable.
 
 import { compileFunction } from 'node:vm'
 import { QuorateError } from '../../errors.ts'

@@ -1,9 +1,15 @@
-// Makes `Date.now()` and `Math.random()` deterministic while a call of the machine runs without the guard.
-// They are the two most common mistakes in a reducer, and would otherwise give each replica another state.
+// Makes `Date.now()`, `Temporal.Now` and `Math.random()` deterministic while a call of the machine runs without
+// the guard. They are the most common mistakes in a reducer, and would otherwise give each replica another state.
 //
 // Unlike the guard's traps, a substitute never fails. It does not matter, therefore, if only one replica calls
-// it, as a logger may. The `Date` constructor stays, because libraries recognize dates by it. `crypto` stays
-// too, because a predictable secret would be worse than replicas that notice that their states differ.
+// it, as a logger may.
+//
+// `new Date()` has no substitute: replacing `Date` breaks libraries such as rfdc, which recognize dates by their
+// constructor, and shims of `Date.now`, while rewriting the expression in a build also changes string literals.
+// `crypto` has none either, because a substitute for `randomUUID` gives a logger the same id in every process,
+// and a predictable secret would be worse than replicas that notice that their states differ.
+
+import { createTemporalNow, type TemporalNow } from './temporal-now.ts'
 
 /** The values of one call, which are the same on every replica. */
 export interface CallValues {
@@ -19,6 +25,10 @@ const constantReadsMax = 1_000_000
 // A library may save a substitute when it sets itself up within a call. Outside of calls, it gets these.
 const realNow = Date.now
 const realRandom = Math.random
+
+/** `undefined` on a Node.js that was built without Temporal. */
+const temporalNow: TemporalNow | undefined = globalThis.Temporal?.Now
+const realTimeZoneId = temporalNow?.timeZoneId as () => string
 
 interface RunningCall {
   readonly values: CallValues
@@ -40,6 +50,25 @@ function random(): number {
 
   call.generator ??= call.values.createGlobalRandom()
   return call.generator.fraction()
+}
+
+/** The nodes' own time zones may differ, so a call is in UTC. */
+const temporalSubstitutes = createTemporalNow(now, () => (call === null ? realTimeZoneId() : 'UTC'))
+
+/** Puts `Temporal.Now` on the clock of the substitute for `Date.now`, in all calls that `run` makes. */
+export function withTemporalSubstitutes<T>(run: () => T): T {
+  if (temporalNow === undefined || Object.isFrozen(temporalNow)) return run()
+
+  // Replace the functions and not the object, which a module may have saved.
+  const { instant, timeZoneId, zonedDateTimeISO, plainDateTimeISO, plainDateISO, plainTimeISO } = temporalNow
+  const originals = { instant, timeZoneId, zonedDateTimeISO, plainDateTimeISO, plainDateISO, plainTimeISO }
+  Object.assign(temporalNow, temporalSubstitutes)
+
+  try {
+    return run()
+  } finally {
+    Object.assign(temporalNow, originals)
+  }
 }
 
 /**

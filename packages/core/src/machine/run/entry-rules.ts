@@ -36,6 +36,12 @@ export interface EntryRules {
 
   /** Whether the state shares no object between two places, like a restored one (state-check.ts). */
   readonly stateIsTree: boolean
+
+  /** Whether `Temporal.Now` is deterministic while the guard is off (substitutes.ts). */
+  readonly substitutesTemporal: boolean
+
+  /** The guard has the traps whose `since` is at most this protocol version (built-ins.ts). */
+  readonly trapsVersion: number
 }
 
 const prerelease: EntryRules = {
@@ -49,6 +55,8 @@ const prerelease: EntryRules = {
   usesPrivateImmer: false,
   idsAreSecret: false,
   stateIsTree: false,
+  substitutesTemporal: false,
+  trapsVersion: 1,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -64,6 +72,8 @@ const protocol4: EntryRules = {
   usesPrivateImmer: true,
   idsAreSecret: true,
   stateIsTree: true,
+  substitutesTemporal: true,
+  trapsVersion: 4,
 }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */

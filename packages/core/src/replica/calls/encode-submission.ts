@@ -3,6 +3,9 @@
 // Because the group may be upgraded while the command is in flight, its input can have several variants, for
 // different versions of the machine. An idempotency key or a caller is attached by wrapping every variant in
 // one of Quorate's internal commands.
+//
+// A long list in an input is accepted although `push(...list)` would overflow the stack, because rejecting it
+// would break the reducers that loop over it.
 
 import { QuorateError } from '../../errors.ts'
 import type { ParsedCommand } from '../../machine/history/machine-view.ts'

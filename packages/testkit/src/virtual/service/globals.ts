@@ -12,7 +12,7 @@ import net from 'node:net'
 import os from 'node:os'
 import timers from 'node:timers'
 import timerPromises from 'node:timers/promises'
-import { trapModules } from '@quorate/core/internal/simulation'
+import { createTemporalNow, trapModules } from '@quorate/core/internal/simulation'
 import { isWorker } from '../../simulate/workers.ts'
 import type { Random } from '../../simulate/world/random.ts'
 import type { EventLoop } from './event-loop.ts'
@@ -66,6 +66,7 @@ function install(): void {
   replaceCallbackTimers()
   replacePromiseTimers()
   replaceClocks()
+  replaceTemporalNow()
   replaceAtomicsWait()
   replaceRandomness()
   replaceSubtleCrypto()
@@ -153,8 +154,26 @@ function replaceClocks(): void {
       if (activeWorld === null || args.length > 0) return Reflect.construct(original, args, newTarget)
       return Reflect.construct(original, [activeWorld.loop.current.wallMs()], newTarget)
     },
+    apply: () => new Date().toString(),
   })
   Date.prototype.constructor = Date
+}
+
+function replaceTemporalNow(): void {
+  // Node.js can be built without Temporal.
+  if (typeof Temporal === 'undefined') return
+
+  for (const name of [
+    'instant',
+    'zonedDateTimeISO',
+    'plainDateTimeISO',
+    'plainDateISO',
+    'plainTimeISO',
+  ] as const) {
+    replace([Temporal.Now], name, ({ loop }, timeZone?: Temporal.TimeZoneLike) =>
+      createTemporalNow(() => loop.current.wallMs(), Temporal.Now.timeZoneId)[name](timeZone),
+    )
+  }
 }
 
 /**

@@ -1,0 +1,22 @@
+// Builds the functions of `Temporal.Now` on another clock, for the substitutes and for simulations.
+
+export type TemporalNow = Omit<typeof Temporal.Now, symbol>
+
+/**
+ * @param readMs returns the milliseconds since 1970
+ * @param timeZoneId returns the time zone for callers that name none
+ */
+export function createTemporalNow(readMs: () => number, timeZoneId: () => string): TemporalNow {
+  const instant = (): Temporal.Instant => Temporal.Instant.fromEpochMilliseconds(Math.floor(readMs()))
+  const zonedDateTimeISO = (timeZone: Temporal.TimeZoneLike = timeZoneId()): Temporal.ZonedDateTime =>
+    instant().toZonedDateTimeISO(timeZone)
+
+  return {
+    instant,
+    timeZoneId,
+    zonedDateTimeISO,
+    plainDateTimeISO: (timeZone) => zonedDateTimeISO(timeZone).toPlainDateTime(),
+    plainDateISO: (timeZone) => zonedDateTimeISO(timeZone).toPlainDate(),
+    plainTimeISO: (timeZone) => zonedDateTimeISO(timeZone).toPlainTime(),
+  }
+}
