@@ -41,8 +41,9 @@ async function runGroup(dataDirectories: string, backupFile: string) {
   const learner = await recordLearner(network.node(learnerNodeid))
   await learner.replica.ready()
 
-  // The second round repeats the same activity, but stays in the log.
-  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 2 ** 20 } })
+  // The second round repeats the same activity, but stays in the log. The high limit also keeps a slow host from
+  // taking a snapshot because of the time that the entries took.
+  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 2 ** 30 } })
   await exerciseServices(group, 'b/', workers.signal)
 
   await backUp(nodes[0].replica, backupFile)
