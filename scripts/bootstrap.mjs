@@ -15,6 +15,7 @@ import {
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { writePrivateImmer } from './private-immer.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -106,8 +107,11 @@ export function bootstrap() {
 
   // After `npm install` in a clone, node_modules has other versions than the lockfile, in another layout.
   if (isInstalledByNpm()) rmSync(join(root, 'node_modules'), { recursive: true })
-  if (modifiedMs(installMarker) > inputsModifiedMs()) return
+  if (modifiedMs(installMarker) <= inputsModifiedMs()) install()
+  writePrivateImmer()
+}
 
+function install() {
   console.error('Installing the dependencies with pnpm. The first time, this can take some minutes ...')
   const startedAt = new Date()
   const command = pnpmCommand('install', '--frozen-lockfile', '--reporter=append-only')

@@ -9,6 +9,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { bootstrap, isInstalledByNpm, packageFolders, root } from './bootstrap.mjs'
+import { writePrivateImmer } from './private-immer.mjs'
 import { readPublishedManifest } from './published-manifest.ts'
 
 const copiesFolder = join(root, 'dist/packages')
@@ -55,6 +56,7 @@ if (npmCommand === 'exec' || userAgent.startsWith('pnpm/')) process.exit()
 
 if (isInstalledByNpm()) {
   for (const folder of packageFolders()) linkOriginal(folder)
+  writePrivateImmer()
 } else {
   bootstrap()
 }

@@ -16,7 +16,7 @@ export function tarballProblems(files: readonly string[]): string[] {
   const missing = required.filter((path) => !files.includes(path)).map((path) => `${path} is missing.`)
   const surplus = files
     .filter((path) => !required.includes(path))
-    .filter((path) => !path.startsWith('package/dist/') || /\.test[.-]/.test(path))
+    .filter((path) => !/^package\/(dist|vendor)\//.test(path) || /\.test[.-]/.test(path))
 
   return [...missing, ...surplus.map((path) => `${path} does not belong in the tarball.`)]
 }

@@ -2,7 +2,7 @@
 // packed value is a single object however deeply it nests, so it costs the garbage collector almost nothing.
 
 import { freeze } from 'immer'
-import { protectDates } from '../determinism/mutable-values.ts'
+import { pinBytes, protectMutables } from '../determinism/mutable-values.ts'
 import { decode } from './decode.ts'
 import { tag } from './format.ts'
 
@@ -32,23 +32,28 @@ export class PackedValue {
     return (this.#content as Uint8Array).subarray(this.#start, this.#end)
   }
 
-  /** Replaces the bytes with the frozen value, and returns it. Every call returns the same object. */
-  unpack(): unknown {
+  /**
+   * Replaces the bytes with the frozen value, and returns it. Every call returns the same object.
+   *
+   * @param pinsBytes whether to pin the value's byte arrays (mutable-values.ts)
+   */
+  unpack(pinsBytes = false): unknown {
     if (this.#end !== unpacked) {
-      this.#content = this.peek()
+      this.#content = this.peek(pinsBytes)
       this.#end = unpacked
     }
     return this.#content
   }
 
   /** Returns the frozen value, but leaves it packed. */
-  peek(): unknown {
+  peek(pinsBytes = false): unknown {
     const { bytes } = this
     if (bytes === null) return this.#content
 
     const value = freeze(decode(bytes), true)
-    const mayContainDate = bytes.includes(tag.date)
-    if (mayContainDate) protectDates(value)
+    const mayContainBytes = bytes.includes(tag.bytes)
+    if (mayContainBytes || bytes.includes(tag.date)) protectMutables(value)
+    if (mayContainBytes && pinsBytes) pinBytes(value)
     return value
   }
 }

@@ -3,7 +3,7 @@ import { current, isDraft } from 'immer'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
-import { createImmer } from '../run/drafts.ts'
+import { findImmer } from '../run/drafts.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax } from './format.ts'
@@ -105,7 +105,7 @@ test("a value that cannot be encoded is rejected with the encoder's message", ()
   }
 })
 
-const immer = createImmer({ autoFreeze: true })
+const immer = findImmer('row')
 
 /** Returns how many drafts immer has created within a root draft. */
 const countDrafts = (draft: object): number =>

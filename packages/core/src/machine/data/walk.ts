@@ -38,8 +38,8 @@ export class Walk {
   /** The sum of `estimateBytes` over the values visited so far. */
   bytes = 0
 
-  /** Whether any of them contains a Date. */
-  hasDate = false
+  /** Whether any of them contains a Date or a byte array. */
+  hasMutable = false
 
   readonly #isCopying: boolean
   #low = lowSeed
@@ -166,6 +166,7 @@ export class Walk {
   }
 
   #visitByteArray(value: Uint8Array): unknown {
+    this.hasMutable = true
     this.#hashBytes(tag.bytes, value)
     this.bytes += estimateBytes(value)
     return this.#isCopying ? new Uint8Array(value) : null
@@ -174,7 +175,7 @@ export class Walk {
   #visitDate(value: Date): unknown {
     const copy = new Date(value.getTime())
 
-    this.hasDate = true
+    this.hasMutable = true
     this.#hashWord(tag.date)
     this.#hashNumber(copy.getTime())
     this.bytes += collectionBytes

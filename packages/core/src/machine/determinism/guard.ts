@@ -21,8 +21,8 @@ type Explain = (call: string, hint: string) => string
 const explainForMachine: Explain = (call, hint) =>
   `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ${hint}`
 
-/** True within `runMachine`. */
-let isMachineRunning = false
+/** The rules of the running machine; `null` outside of `runMachine`. */
+let runningRules: EntryRules | null = null
 
 /** Whether the running machine's index functions are isolated (index-calls.ts). Those of readers always are. */
 let isIsolatingIndexes = true
@@ -48,18 +48,18 @@ let hasModuleTraps = false
  * may also run under the guard, such code must behave the same on every replica.
  */
 export function runMachine<T>(guard: boolean, rules: EntryRules, run: () => T): T {
-  const wasInMachine = isMachineRunning
+  const outerRules = runningRules
   const wasIsolatingIndexes = isIsolatingIndexes
-  isMachineRunning = true
+  runningRules = rules
   isIsolatingIndexes = !guard && rules.isolatesIndexFunctions
-  if (!wasInMachine) acceptSharedObjects()
+  if (outerRules === null) acceptSharedObjects()
 
   try {
     if (guard) return runWithTraps(run, explainForMachine, rules.trapsVersion)
     if (rules.substitutesTemporal) return withTemporalSubstitutes(() => withSubstitutes(null, run))
     return rules.substitutesGlobals ? withSubstitutes(null, run) : run()
   } finally {
-    isMachineRunning = wasInMachine
+    runningRules = outerRules
     isIsolatingIndexes = wasIsolatingIndexes
   }
 }
@@ -69,7 +69,11 @@ export function isolatesIndexFunctions(): boolean {
 }
 
 export function isInMachine(): boolean {
-  return isMachineRunning
+  return runningRules !== null
+}
+
+export function findRunningRules(): EntryRules | null {
+  return runningRules
 }
 
 /**

@@ -9,18 +9,27 @@
 // **Dates are always protected.** Each Date gets its own setters as it enters the state, from a reducer or from
 // a snapshot. They throw for a reader, and back the Date up for the machine.
 //
-// **Byte arrays are protected only under the guard,** and only from the machine. An assignment to an index
-// cannot be intercepted, so we have to copy every array that a reducer receives. There are two ways to get one:
+// **Byte arrays are protected in part,** because an assignment to an index cannot be intercepted. Each gets its
+// own `fill`, `sort` and so on, which throw for a reader. From protocol version 4, it is also *pinned*, so that
+// nobody can take its bytes away by transferring its buffer. Handing out copies instead would break the identity
+// of rows, and make scans 20 times slower.
+//
+// Only the guard notices a reducer's writes to a byte array, by copying every array that the reducer receives.
+// There are two ways to get one:
 // - From the draft. Immer looks up the `immerable` symbol on every object that it hands out, so the state's
 //   mutables have a getter for it. Other mutables, such as those in the input, may be changed freely.
 // - From a table, which calls `backUpMutables` on the values that it returns.
 //
 // The check misses a byte array that a reducer obtains through immer's `original()`.
 
+import workerThreads from 'node:worker_threads'
 import { immerable } from 'immer'
 import { isInMachine } from './guard.ts'
 
 type Mutable = Date | Uint8Array
+
+/** Saved here, because the guard may trap the module's functions. */
+const { markAsUntransferable } = workerThreads
 
 /** The mutables that a reducer must not modify. */
 type Scope = 'dates' | 'dates and bytes'
@@ -59,16 +68,34 @@ type SetterName = Extract<keyof Date, `set${string}`>
 
 const setterNames = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith('set'))
 
+const byteWriterNames = [
+  'copyWithin',
+  'fill',
+  'reverse',
+  'set',
+  'setFromBase64',
+  'setFromHex',
+  'sort',
+] as const
+
+type Properties = readonly (readonly [name: PropertyKey, descriptor: PropertyDescriptor])[]
+
 /**
- * They are not enumerable, so that a protected Date still equals an ordinary one. They are getters, because V8
- * then stores them once for all dates.
+ * The methods are not enumerable, so that a protected mutable still equals an ordinary one. They are getters,
+ * because V8 then stores them once for all mutables.
  */
-const protectedSetters: PropertyDescriptorMap = Object.fromEntries(
-  setterNames.map((name) => {
-    const setter = createProtectedSetter(name as SetterName)
-    return [name, { get: () => setter, configurable: true }]
-  }),
+function describeMethods(methods: readonly (readonly [name: string, method: unknown])[]): Properties {
+  return methods.map(([name, method]) => [name, { get: () => method, configurable: true }])
+}
+
+const dateMethods = describeMethods(
+  setterNames.map((name) => [name, createProtectedSetter(name as SetterName)]),
 )
+
+const byteMethods = describeMethods([
+  ...byteWriterNames.map((name) => [name, createProtectedWriter(name)] as const),
+  ['subarray', protectedSubarray],
+])
 
 function createProtectedSetter(name: SetterName) {
   return function (this: Date, ...args: unknown[]): number {
@@ -87,24 +114,55 @@ function createProtectedSetter(name: SetterName) {
   }
 }
 
-/** Gives the dates in `value` the protected setters. It does not look into tables. */
-export function protectDates(value: unknown): void {
+function createProtectedWriter(name: (typeof byteWriterNames)[number]) {
+  return function (this: Uint8Array, ...args: unknown[]): unknown {
+    if (isInMachine()) return Reflect.apply(Uint8Array.prototype[name], this, args)
+
+    throw new TypeError(
+      `A Uint8Array of the state is read-only, because ${name} would change the state of this replica alone. ` +
+        'Modify a copy instead: bytes.slice()',
+    )
+  }
+}
+
+/** A subarray shares the state's bytes. */
+function protectedSubarray(this: Uint8Array, start?: number, end?: number): Uint8Array {
+  const subarray = Uint8Array.prototype.subarray.call(this, start, end)
+  if (!isInMachine()) addProperties(subarray, byteMethods)
+  return subarray
+}
+
+/** Gives the mutables in `value` their protected methods. It does not look into tables. */
+export function protectMutables(value: unknown): void {
+  forEachMutable(value, protect)
+}
+
+function protect(mutable: Mutable): void {
+  if (mutable instanceof Date) {
+    if (!Object.hasOwn(mutable, 'setTime')) addProperties(mutable, dateMethods)
+  } else if (!Object.hasOwn(mutable, 'fill')) {
+    addProperties(mutable, byteMethods)
+  }
+}
+
+/** Pins the byte arrays in `value`, each of which must have its own buffer. It does not look into tables. */
+export function pinBytes(value: unknown): void {
   forEachMutable(value, (mutable) => {
-    const needsSetters = mutable instanceof Date && !Object.hasOwn(mutable, 'setTime')
-    if (needsSetters) addProperties(mutable, protectedSetters)
+    if (mutable instanceof Uint8Array) markAsUntransferable(mutable.buffer)
   })
 }
 
 /** Lets the guard back up the mutables in `value` when a draft hands them out. It does not look into tables. */
 export function registerMutables(value: unknown): void {
   forEachMutable(value, (mutable) => {
-    if (!Object.hasOwn(mutable, immerable)) addProperties(mutable, { [immerable]: backUpOnAccess })
+    if (!Object.hasOwn(mutable, immerable)) addProperties(mutable, [[immerable, backUpOnAccess]])
   })
 }
 
-function addProperties(mutable: Mutable, properties: PropertyDescriptorMap): void {
+function addProperties(mutable: Mutable, properties: Properties): void {
   if (Object.isExtensible(mutable)) {
-    Object.defineProperties(mutable, properties)
+    // This takes half as long as `Object.defineProperties`.
+    for (const [name, descriptor] of properties) Object.defineProperty(mutable, name, descriptor)
   } else if (!isListedAsFrozen.has(mutable)) {
     isListedAsFrozen.add(mutable)
     frozenMutables.add(new WeakRef(mutable))
@@ -209,7 +267,7 @@ function forEachMutable(value: unknown, visit: (mutable: Mutable) => void): void
   }
 }
 
-function isMutable(value: object): value is Mutable {
+export function isMutable(value: object): value is Mutable {
   return value instanceof Date || value instanceof Uint8Array
 }
 

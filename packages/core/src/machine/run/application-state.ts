@@ -25,8 +25,8 @@ import type { Machine } from '../define/machine.ts'
 import { isReservedCode } from '../define/rejections.ts'
 import type { ResetSetting } from '../define/settings/schema.ts'
 import { callChecked } from '../determinism/checked-call.ts'
-import { isGuarded } from '../determinism/guard.ts'
-import { protectDates, registerMutables } from '../determinism/mutable-values.ts'
+import { findRunningRules, isGuarded } from '../determinism/guard.ts'
+import { pinBytes, protectMutables, registerMutables } from '../determinism/mutable-values.ts'
 import { fromPrerelease } from '../state/prerelease-state.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import { StateTables } from '../tables/state-tables.ts'
@@ -34,8 +34,8 @@ import type { TableTree } from '../tables/table-tree.ts'
 import { builtInCommands } from './built-in-commands.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
-import { canServeAnotherCommand, checkDraft, peekState } from './draft-check.ts'
-import { createImmer } from './drafts.ts'
+import { canServeAnotherCommand, checkDraft, listChanges, peekState } from './draft-check.ts'
+import { findImmer } from './drafts.ts'
 import { isDeterministic, type Phase, toReadableError } from './machine-failure.ts'
 import type { MachineFunctions, ReducerFunction } from './machine-functions.ts'
 import type { Pacer, Steps } from './pacer.ts'
@@ -48,8 +48,7 @@ import {
   toResultResponse,
 } from './responses.ts'
 import { checkState } from './state-check.ts'
-
-const immer = createImmer({ autoFreeze: true })
+import { toTree } from './state-tree.ts'
 
 /** The fingerprint is updated after this many bytes of commands. One such update takes up to 10 ms. */
 const fingerprintIntervalBytes = 4 * 1024 * 1024
@@ -153,7 +152,7 @@ export class ApplicationState {
       pacer.startCall('membership', 'onMembership', index)
       const undo = this.#savepoint(context)
       try {
-        const draft = immer.createDraft(this.#state)
+        const draft = findImmer('state').createDraft(this.#state)
         context.beginCall(index, 'onMembership')
         this.#callMachine(context, () => onMembership(draft, change, context))
         context.endCall()
@@ -169,6 +168,11 @@ export class ApplicationState {
   /** Call this when the determinism guard starts, so that it watches the state's byte arrays. */
   startGuard(): void {
     registerMutables(this.#state)
+  }
+
+  /** Brings a state that earlier entries have built under the rules of protocol version 4 (state-tree.ts). */
+  convertToTree(): void {
+    this.#replace(toTree(this.#state))
   }
 
   /** Fills this empty state by migrating the previous version's state, as readers see it. */
@@ -253,7 +257,7 @@ export class ApplicationState {
     let haveAllReturned = false
 
     try {
-      const draft = immer.createDraft(this.#state)
+      const draft = findImmer('state').createDraft(this.#state)
       do {
         const nextStep = batch.pacer.endPreviousCall()
         if (nextStep === 'pause') yield
@@ -378,11 +382,12 @@ export class ApplicationState {
   /** Finishes a draft, validates the result and makes it the current state. */
   #commitDraft(draft: object, context: EntryContext): void {
     checkDraft(draft)
-    const state: object = immer.finishDraft(draft)
+    const changes = context.rules.stateIsTree ? listChanges(draft) : null
+    const state: object = findImmer('state').finishDraft(draft)
 
     this.#tables.checkLocations(state, this.#state)
     const largeCollections = checkState(state, this.#state, this.functions.hasParts)
-    this.#state = state
+    this.#state = changes === null ? state : (toTree(state, this.#state, changes) as object)
 
     for (const collection of largeCollections) context.largeCollections.push(collection)
   }
@@ -403,9 +408,15 @@ export class ApplicationState {
 
   #replace(state: unknown): void {
     checkIsState(state)
-    this.#state = freeze(state as object, true)
+    const isTree = findRunningRules()?.stateIsTree === true
+    this.#state = freeze((isTree ? this.#tables.separate(state) : state) as object, true)
     this.#trees = this.#tables.listTrees(this.#state)
-    protectDates(this.#state)
+
+    protectMutables(this.#state)
+    if (isTree) {
+      pinBytes(this.#state)
+      for (const tree of this.#trees) tree.pinBytes()
+    }
     if (isGuarded()) this.startGuard()
   }
 }

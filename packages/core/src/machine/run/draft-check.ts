@@ -19,6 +19,10 @@ interface DraftRecord {
   /** Lists the root draft and all drafts nested in it. */
   readonly scope_: { readonly drafts_: readonly DraftRecord[] }
 
+  /** The draft through which this one was read, and its key there. Both are missing for the root. */
+  readonly parent_: DraftRecord | undefined
+  readonly key_: unknown
+
   readonly base_: unknown
   readonly modified_: boolean
 
@@ -31,6 +35,14 @@ interface DraftRecord {
 
 interface Draft {
   readonly [recordKey]: DraftRecord
+}
+
+/** How one of immer's modified copies differs from the container that it replaces. */
+export interface DraftChange {
+  readonly base: unknown
+
+  /** The keys whose values may differ from those in `base`. An array's indexes are numbers. */
+  readonly keys: Set<unknown>
 }
 
 const recordKey: unique symbol = Symbol.for('immer-state')
@@ -47,6 +59,25 @@ export function canServeAnotherCommand(draft: object): boolean {
 export function unwrapIfUnchanged<T>(value: T): T {
   const record = findRecord(value)
   return record?.modified_ === false ? (record.base_ as T) : value
+}
+
+/** Returns the change of each modified copy that the finished draft may contain. */
+export function listChanges(draft: object): Map<unknown, DraftChange> {
+  const changes = new Map<unknown, DraftChange>()
+
+  // A draft comes after its parent.
+  for (const record of (draft as Draft)[recordKey].scope_.drafts_) {
+    if (!record.modified_) continue
+
+    const { base_: base, copy_: copy, assigned_: assigned, parent_: parent } = record
+    const keys = new Set<unknown>()
+    for (const key of assigned?.keys() ?? []) keys.add(Array.isArray(copy) ? Number(key) : key)
+
+    changes.set(copy, { base, keys })
+    changes.get(parent?.copy_)?.keys.add(record.key_)
+  }
+
+  return changes
 }
 
 /** Returns the validated state that the draft currently describes, and leaves the draft open. */

@@ -41,7 +41,7 @@ const argumentLists: readonly ((value: Sample) => unknown[])[] = [
 ]
 
 /** Runs `use` in a reducer. Returns its result and the updated value, or the error message if it fails. */
-function runInReducer(use: Use, location: 'state' | 'table'): unknown {
+function runInReducer(use: Use, location: 'state' | 'table', protocol = 4): unknown {
   const machine = defineMachine({
     name: 'drafts',
     version: 1,
@@ -64,7 +64,7 @@ function runInReducer(use: Use, location: 'state' | 'table'): unknown {
 
   // Production has no guard.
   const replicated = new ReplicatedState(machine, { guard: false })
-  replicated.apply(1, view({ participants: [member(1)], guard: false }), incarnation(1))
+  replicated.apply(1, view({ participants: [member(1)], guard: false, protocol }), incarnation(1))
   const [outcome] = replicated.apply(2, commands([['use']]), incarnation(1)).outcomes
   if (outcome?.type === 'failed') return explain(outcome.failure?.error)
 
@@ -86,8 +86,8 @@ function runOnPlainValue(use: Use): object | null {
 const advice: Readonly<Record<string, string | RegExp>> = {
   add: 'Use a string instead',
   set: /Use a string instead|Copy what you want to keep/,
-  getOrInsert: 'Use has, get, set',
-  getOrInsertComputed: 'Use has, get, set',
+  getOrInsert: /Use a string instead|Copy what you want to keep/,
+  getOrInsertComputed: /Use a string instead|Copy what you want to keep/,
 }
 
 for (const kind of ['set', 'map', 'array'] as const) {
@@ -132,10 +132,11 @@ test('commands on a Map keep the outcome that they have in the logs of earlier r
     (map as Map<string, unknown>).set('zero', 0).set('zero', -0).get('zero')
 
   for (const location of ['state', 'table'] as const) {
-    deepStrictEqual((runInReducer(negateZero, location) as { result: unknown }).result, 0)
+    deepStrictEqual((runInReducer(negateZero, location, 3) as { result: unknown }).result, 0)
+    deepStrictEqual((runInReducer(negateZero, location, 4) as { result: unknown }).result, -0)
     for (const name of ['getOrInsert', 'getOrInsertComputed']) {
       match(
-        `${runInReducer(({ map }) => Reflect.get(map, name).call(map, 'a', () => 1), location)}`,
+        `${runInReducer(({ map }) => Reflect.get(map, name).call(map, 'a', () => 1), location, 3)}`,
         'Use has, get, set',
       )
     }

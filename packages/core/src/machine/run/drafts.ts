@@ -1,19 +1,24 @@
-// Makes immer's drafts of a Map or Set safe to use with native code.
+// Provides the instances of immer that make the machine's drafts.
 //
-// Such a draft is an empty instance of a subclass, whose methods read the real data from elsewhere. Native
-// code bypasses those methods, so `structuredClone`, for example, would silently treat the draft as empty.
-// Importing this module patches the drafts so that these operations either work or throw.
+// The application may share our dependency on immer. Its plugins are global to the module, and it reads
+// `NODE_ENV`, so either could give an entry another result on one replica. From protocol version 4, drafts
+// therefore come from a private copy of the module, which scripts/private-immer.mjs writes.
 //
-// The application may share our copy of immer, so the patch only affects drafts that come from `createImmer`.
+// The draft of a Map or Set is an empty instance of a subclass, whose methods read the real data from elsewhere.
+// Native code bypasses those methods, so `structuredClone`, for example, would silently treat the draft as empty.
+// Importing this module patches our drafts, and none of the application's, so that these operations either work
+// or throw.
 
-import { enableMapSet, Immer } from 'immer'
+import * as sharedModule from 'immer'
+import * as privateModule from '../../../vendor/immer.js'
+import { findRunningRules } from '../determinism/guard.ts'
 
 type Method = (...args: never[]) => unknown
 
 /** The parts of immer's internal record of a draft that this file uses. */
 interface DraftRecord {
-  /** Identifies the `Immer` that created the draft. */
-  readonly scope_: { readonly immer_: object }
+  /** Identifies the `Immer` that created the draft. It has another name in immer's minified build. */
+  readonly scope_?: { readonly immer_: object }
 
   readonly draft_: object
   readonly base_: object
@@ -44,12 +49,23 @@ const setOperations = [
   'isDisjointFrom',
 ]
 
-/** These fail a command in earlier releases, so they must do the same when a log is replayed. */
+/** These fail a command before protocol version 4, so they must do the same when such a log is replayed. */
 const rejectedMethods = ['getOrInsert', 'getOrInsertComputed']
 
-/** Returns an `Immer` whose Map and Set drafts either behave like the real thing or throw. */
-export function createImmer(options: { autoFreeze: boolean }): Immer {
-  return Object.assign(new Immer(options), { [quorateBrand]: true })
+const brand = (immer: sharedModule.Immer): sharedModule.Immer =>
+  Object.assign(immer, { [quorateBrand]: true })
+
+/** It freezes nothing, because its results are copied into a row, or frozen by state-tree.ts. */
+const privateImmer = brand(new privateModule.Immer({ autoFreeze: false }))
+
+const sharedImmers = {
+  state: brand(new sharedModule.Immer({ autoFreeze: true })),
+  row: brand(new sharedModule.Immer({ autoFreeze: false })),
+}
+
+/** Returns the `Immer` with which the running entry drafts the state or a table's row. */
+export function findImmer(purpose: 'state' | 'row'): sharedModule.Immer {
+  return findRunningRules()?.usesPrivateImmer === false ? sharedImmers[purpose] : privateImmer
 }
 
 /**
@@ -65,9 +81,10 @@ export function peekDraft(value: object): object {
 }
 
 /** Patches the class of `sampleDraft`, so that each of our drafts gets safe methods and contains `poison`. */
-function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void): void {
+function patchDraftClass(sampleDraft: object, isShared: boolean): void {
   const draftPrototype = Object.getPrototypeOf(sampleDraft)
   const safePrototype = createSafePrototype(draftPrototype)
+  if (isShared && sampleDraft instanceof Map) keepEarlierResults(safePrototype, draftPrototype)
 
   // Hook into the construction of every draft by intercepting the assignment of its record.
   Object.defineProperty(draftPrototype, draftRecordKey, {
@@ -79,7 +96,7 @@ function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void
         configurable: true,
       })
 
-      if (quorateBrand in record.scope_.immer_) {
+      if (record.scope_ !== undefined && quorateBrand in record.scope_.immer_) {
         Object.setPrototypeOf(this, safePrototype)
         addPoison(this)
       }
@@ -88,22 +105,32 @@ function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void
   })
 }
 
+function addPoison(draft: object): void {
+  if (draft instanceof Map) Map.prototype.set.call(draft, poison, poison)
+  else Set.prototype.add.call(draft, poison)
+}
+
 /** Extends immer's prototype with a replacement for every native method that immer lacks or gets wrong. */
 function createSafePrototype(draftPrototype: object): object {
   const nativePrototype = Object.getPrototypeOf(draftPrototype)
   const safePrototype = Object.create(draftPrototype)
-  const define = (name: string, value: Method): void => {
-    Object.defineProperty(safePrototype, name, { value, writable: true, configurable: true })
-  }
 
   for (const name of Object.getOwnPropertyNames(nativePrototype)) {
-    const isSupported = Object.hasOwn(draftPrototype, name) && !rejectedMethods.includes(name)
-    if (setOperations.includes(name)) define(name, delegateToCopy(nativePrototype[name]))
-    else if (!isSupported) define(name, throwingStub(name))
+    if (setOperations.includes(name)) defineMethod(safePrototype, name, delegateToCopy(nativePrototype[name]))
+    else if (!Object.hasOwn(draftPrototype, name)) defineMethod(safePrototype, name, throwingStub(name))
   }
-  if (draftPrototype instanceof Map) define('set', keepSignOfZero(draftPrototype.set))
 
   return safePrototype
+}
+
+/** Lets a Map's draft behave as the entries before protocol version 4 expect. */
+function keepEarlierResults(safePrototype: object, draftPrototype: Map<unknown, unknown>): void {
+  for (const name of rejectedMethods) defineMethod(safePrototype, name, throwingStub(name))
+  defineMethod(safePrototype, 'set', keepSignOfZero(draftPrototype.set))
+}
+
+function defineMethod(prototype: object, name: string, value: Method): void {
+  Object.defineProperty(prototype, name, { value, writable: true, configurable: true })
 }
 
 function delegateToCopy(nativeMethod: Method): Method {
@@ -112,7 +139,7 @@ function delegateToCopy(nativeMethod: Method): Method {
   }
 }
 
-/** In the logs of earlier releases, replacing 0 with -0 changes nothing, and the state's digest includes the sign. */
+/** In earlier entries, replacing 0 with -0 changes nothing, and the state's digest includes the sign. */
 function keepSignOfZero(set: Map<unknown, unknown>['set']): Method {
   return function (this: Map<unknown, unknown>, key: unknown, value: unknown) {
     return value === 0 && this.get(key) === 0 ? this : set.call(this, key, value)
@@ -127,10 +154,17 @@ function throwingStub(name: string): Method {
   }
 }
 
-enableMapSet()
+function setUp(
+  { enableMapSet, Immer }: Pick<typeof sharedModule, 'enableMapSet' | 'Immer'>,
+  isShared: boolean,
+): void {
+  enableMapSet()
 
-// immer does not export its draft classes, so we reach them through a throwaway draft of each kind.
-new Immer().produce({ set: new Set(), map: new Map() }, ({ set, map }: { set: object; map: object }) => {
-  patchDraftClass(set, (draft) => Set.prototype.add.call(draft, poison))
-  patchDraftClass(map, (draft) => Map.prototype.set.call(draft, poison, poison))
-})
+  // immer does not export its draft classes, so we reach them through a throwaway draft of each kind.
+  new Immer().produce([new Set(), new Map()], (drafts: object[]) => {
+    for (const draft of drafts) patchDraftClass(draft, isShared)
+  })
+}
+
+setUp(sharedModule, true)
+setUp(privateModule, false)

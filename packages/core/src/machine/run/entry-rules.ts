@@ -31,10 +31,10 @@ export interface EntryRules {
   /** Whether drafts come from a private copy of immer, in production mode (drafts.ts). */
   readonly usesPrivateImmer: boolean
 
-  /** Whether ids and random numbers derive from the group's secret (context.ts). */
+  /** Whether ids and random numbers derive from the group's secret (secret.ts). */
   readonly idsAreSecret: boolean
 
-  /** Whether the state shares no object between two places, like a restored one (state-check.ts). */
+  /** Whether the state shares no object between two places, like a restored one (state-tree.ts). */
   readonly stateIsTree: boolean
 
   /** Whether `Temporal.Now` is deterministic while the guard is off (substitutes.ts). */

@@ -5,16 +5,15 @@
 // The check runs on the finished state rather than on the draft, because immer overlooks some mistakes. For
 // example, it does not replace a draft that a reducer has put into a frozen object.
 //
-// Since the walk visits every new object, it also adopts objects from other realms (see ../../realms.ts) and
-// protects dates and byte arrays from writes (../determinism/mutable-values.ts). It also notices large
-// collections that have changed, which deserve a warning.
+// Since the walk visits every new object, it also adopts objects from other realms (see ../../realms.ts), and
+// notices large collections that have changed, which deserve a warning.
 
 import { QuorateError } from '../../errors.ts'
 import { adopt, localPrototype } from '../../realms.ts'
 import { describeInstance, describePath } from '../data/describe.ts'
 import { depthMax } from '../data/format.ts'
-import { isGuarded } from '../determinism/guard.ts'
-import { protectDates, registerMutables } from '../determinism/mutable-values.ts'
+import { findRunningRules, isGuarded } from '../determinism/guard.ts'
+import { protectMutables, registerMutables } from '../determinism/mutable-values.ts'
 import { Table } from '../tables/table.ts'
 
 const sparseArrayMessage =
@@ -96,11 +95,10 @@ function checkObject(value: object, before: unknown): void {
       break
     case Date.prototype:
       checkNoProperties(value)
-      protectDates(value)
-      registerWithGuard(value)
+      protectInPlace(value)
       break
     case Uint8Array.prototype:
-      registerWithGuard(value)
+      protectInPlace(value)
       break
     case Object.prototype:
     case null:
@@ -192,7 +190,11 @@ function checkNoProperties(value: object): void {
   if (Object.keys(value).length > 0) fail('it has additional properties, which a snapshot does not contain')
 }
 
-function registerWithGuard(mutable: object): void {
+/** Before protocol version 4, the state keeps this very object. From then on, it gets a copy (state-tree.ts). */
+function protectInPlace(mutable: object): void {
+  if (findRunningRules()?.stateIsTree) return
+
+  protectMutables(mutable)
   if (isGuarded()) registerMutables(mutable)
 }
 

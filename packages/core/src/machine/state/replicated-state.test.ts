@@ -322,8 +322,9 @@ test('a large command updates the state fingerprint immediately, so that the nex
     return readCount
   }
 
+  // Later protocol versions would store a copy of the watched array.
   const replicated = new ReplicatedState(machine, { guard: false })
-  replicated.apply(1, view({ participants: [process(1)] }), one)
+  replicated.apply(1, view({ participants: [process(1)], protocol: 3 }), one)
 
   const add = (index: number, text: string) => () =>
     void replicated.apply(index, commands([['add', text]], { first: index - 1 }), one)

@@ -419,12 +419,23 @@ export class ReplicatedState<State = unknown> {
 
     if (body.type === 'commands') this.#application.recordAppliedBytes(body.commands.length)
     const outcomes = complete(self)
+    if (body.type === 'view' && !entry.rules.stateIsTree) this.#convertToTreeIfDue()
     group.keys.sweep(entry.nowMs)
     this.#history?.recordEntry(this, context.events)
 
     pacer.endEntry()
     const { events, failures, largeCollections } = context
     return { outcomes, events, failures, largeCollections, failedEffects: runner.failedEffects }
+  }
+
+  /** Runs after a VIEW entry under the old rules, which may have switched the group to protocol version 4. */
+  #convertToTreeIfDue(): void {
+    const { id, versions, guard } = this.#group
+    const rules = findEntryRules(id, versions)
+    if (!rules.stateIsTree) return
+
+    runMachine(guard, rules, () => this.#application.convertToTree())
+    this.#application.finalize()
   }
 
   /** Computes the time, seed and revisions with which an entry runs. */

@@ -108,6 +108,19 @@ export class StateTables {
     })
   }
 
+  /** Returns `state`, in which no two tables share rows, as they do if `initial` returns one table twice. */
+  separate<State>(state: State): State {
+    const families = new Set<object>()
+
+    return this.#mapTables(state, (table, location) => {
+      const { tree } = internalsOf(table)
+      if (families.has(tree.family)) return this.#createWritableTable(tree.copyRows(), location)
+
+      families.add(tree.family)
+      return table
+    })
+  }
+
   /** Returns the qualified names of all indexes in `state`, such as `jobs.status`. */
   listIndexes(state: unknown): string[] {
     const names: string[] = []

@@ -9,7 +9,7 @@ import { PackedValue } from '../data/packed-value.ts'
 import { rowBytes } from '../data/size.ts'
 import { BTree, compareKeys, countBelow, diffTrees } from '../data/sorted-tree.ts'
 import { Walk, walkAll } from '../data/walk.ts'
-import { protectDates } from '../determinism/mutable-values.ts'
+import { pinBytes, protectMutables } from '../determinism/mutable-values.ts'
 import { EntryHash } from './entry-hash.ts'
 import {
   emptyIndexes,
@@ -58,6 +58,12 @@ export interface Row {
   readonly walk: Walk
 }
 
+/** A tree and its copies, which may share rows. */
+interface Family {
+  /** Whether the rows' byte arrays are pinned, as they are from protocol version 4 (mutable-values.ts). */
+  pinsBytes: boolean
+}
+
 /** Estimated memory of the shared nodes that one write copies. */
 const copiedBytesPerWrite = 2000
 
@@ -71,6 +77,7 @@ export class TableTree {
   #entryBytes: number
   #writtenBytes = 0
   #isSnapshot = false
+  #family: Family = { pinsBytes: false }
 
   /** The result of `snapshot`, until the next change. */
   #cachedSnapshot: TableTree | null = null
@@ -108,6 +115,11 @@ export class TableTree {
     return this.#indexes?.functions ?? null
   }
 
+  /** An object that identifies the trees which may share rows with this one. */
+  get family(): object {
+    return this.#family
+  }
+
   // ---- Reading
 
   has(key: string): boolean {
@@ -115,7 +127,7 @@ export class TableTree {
   }
 
   get(key: string): unknown {
-    return fromStored(this.#lookUp(key))
+    return this.#read(this.#lookUp(key))
   }
 
   first(): Pair | undefined {
@@ -140,12 +152,12 @@ export class TableTree {
       const skipUpperBound = true
       for (const [key, stored] of this.#tree.entriesReversed(below, undefined, skipUpperBound)) {
         if (from !== undefined && key < from) return
-        yield [key, fromStored(stored)]
+        yield [key, this.#read(stored)]
       }
     } else {
       for (const [key, stored] of this.#tree.entries(from)) {
         if (below !== undefined && key >= below) return
-        yield [key, fromStored(stored)]
+        yield [key, this.#read(stored)]
       }
     }
   }
@@ -153,7 +165,7 @@ export class TableTree {
   /** Yields all entries for the encoder, leaving packed values packed. Every step reuses the same array. */
   *packedPairs(): IterableIterator<Pair> {
     for (const pair of this.#tree.entries(undefined, [])) {
-      pair[1] = toEncodable(pair[1])
+      pair[1] = fromStored(pair[1])
       yield pair
     }
   }
@@ -173,6 +185,10 @@ export class TableTree {
     return this.#indexes.computeKeys(index, this.get(key)).map((indexKey) => ({ indexKey, key }))
   }
 
+  #read(stored: StoredValue): unknown {
+    return stored instanceof PackedValue ? stored.unpack(this.#family.pinsBytes) : fromStored(stored)
+  }
+
   /** Checks the key's type, because `compareKeys` considers values like `undefined` equal to every string. */
   #lookUp(key: string): StoredValue {
     return typeof key === 'string' ? this.#tree.get(key) : undefined
@@ -182,7 +198,7 @@ export class TableTree {
 
   /** Stores a row from `copyRow`. If an index function throws, nothing changes. */
   set({ key, value, walk }: Row, log: UndoLog): void {
-    if (walk.hasDate) protectDates(value)
+    if (walk.hasMutable) this.#protect(value)
 
     const previous = this.#tree.get(key)
     const move = this.#planIndexMove(key, previous, toStored(value))
@@ -240,9 +256,24 @@ export class TableTree {
 
   /** Adds the next entry of a saved table, which `hash` and `entryBytes` already include. */
   append(key: string, value: unknown): void {
-    // A packed value protects its dates when it is unpacked.
-    if (!(value instanceof PackedValue)) protectDates(value)
+    // A packed value protects its mutables when it is unpacked.
+    if (!(value instanceof PackedValue)) this.#protect(value)
     this.#store(key, value)
+  }
+
+  /** Pins the byte arrays of all rows, from now on. */
+  pinBytes(): void {
+    if (this.#family.pinsBytes) return
+    this.#family.pinsBytes = true
+
+    for (const [, value] of this.packedPairs()) {
+      if (!(value instanceof PackedValue)) pinBytes(value)
+    }
+  }
+
+  #protect(value: unknown): void {
+    protectMutables(value)
+    if (this.#family.pinsBytes) pinBytes(value)
   }
 
   #store(key: string, value: unknown): void {
@@ -251,7 +282,7 @@ export class TableTree {
   }
 
   #subtractFromTotals(key: string, stored: StoredValue): void {
-    const walk = walkAll(key, fromStored(stored))
+    const walk = walkAll(key, this.#read(stored))
     this.hash.remove(walk)
     this.#entryBytes -= rowBytes + walk.bytes
   }
@@ -264,8 +295,8 @@ export class TableTree {
     const indexes = this.#indexes
     if (indexes === null) return null
 
-    const before = oldValue === undefined ? null : indexes.computeAllKeys(fromStored(oldValue))
-    const after = newValue === undefined ? null : indexes.computeAllKeys(fromStored(newValue))
+    const before = oldValue === undefined ? null : indexes.computeAllKeys(this.#read(oldValue))
+    const after = newValue === undefined ? null : indexes.computeAllKeys(this.#read(newValue))
     return { key, before, after }
   }
 
@@ -312,6 +343,14 @@ export class TableTree {
     return this.#copyWithIndexes(this.#indexes?.copy() ?? null)
   }
 
+  /** Like `copy`, but the result has its own copy of each row. */
+  copyRows(): TableTree {
+    const copy = this.copy()
+    copy.#family = { pinsBytes: false }
+    for (const [key, value] of this.pairs()) copy.append(key, copyRow(key, value).value)
+    return copy
+  }
+
   /** Returns a copy with these indexes instead of the current ones. Errors in index functions propagate. */
   indexedBy(functions: IndexFunctions | null): TableTree {
     if (functions === null) return this.#copyWithIndexes(null)
@@ -319,7 +358,7 @@ export class TableTree {
     const indexes = emptyIndexes(functions)
     for (const [key, stored] of this.#tree.entries(undefined, [])) {
       // Only peek, or building an index would leave every value of a restored table unpacked.
-      const value = stored instanceof PackedValue ? stored.peek() : fromStored(stored)
+      const value = stored instanceof PackedValue ? stored.peek(this.#family.pinsBytes) : this.#read(stored)
       indexes.move({ key, before: null, after: indexes.computeAllKeys(value) })
     }
     return this.#copyWithIndexes(indexes)
@@ -329,6 +368,7 @@ export class TableTree {
     const hash = new EntryHash(this.hash.low, this.hash.high)
     const copy = new TableTree(hash, this.#entryBytes, this.#tree.clone())
     copy.#indexes = indexes
+    copy.#family = this.#family
     copy.#writtenBytes = this.#writtenBytes
     return copy
   }
@@ -340,7 +380,7 @@ export class TableTree {
     const changes: EntryChange[] = []
     for (const [key, before, after] of diffTrees(earlier.#tree, this.#tree)) {
       if (before === undefined || after === undefined || !isEqual(before, after)) {
-        changes.push({ key, before: fromStored(before), after: fromStored(after) })
+        changes.push({ key, before: this.#read(before), after: this.#read(after) })
       }
     }
     return changes
@@ -384,14 +424,10 @@ function toStored(value: unknown): StoredValue {
   return value === undefined ? storedUndefined : value
 }
 
+/** Returns the value, unless it is still packed. */
 function fromStored(stored: StoredValue): unknown {
-  if (stored instanceof PackedValue) return stored.unpack()
+  if (stored instanceof PackedValue) return stored.bytes === null ? stored.peek() : stored
   return stored === storedUndefined ? undefined : stored
-}
-
-function toEncodable(stored: StoredValue): unknown {
-  const isPacked = stored instanceof PackedValue && stored.bytes !== null
-  return isPacked ? stored : fromStored(stored)
 }
 
 /** Compares encodings, because a restored table holds different objects for the same values. */

@@ -14,7 +14,7 @@ import { mayCreateTable } from '../data/journal.ts'
 import { keyAfter } from '../data/sorted-tree.ts'
 import type { Draft, Immutable } from '../define/mutability.ts'
 import { backUpMutables } from '../determinism/mutable-values.ts'
-import { createImmer } from '../run/drafts.ts'
+import { findImmer } from '../run/drafts.ts'
 import { type Scan, scanProperty } from './table-cursors.ts'
 import type { IndexBounds, IndexFunctions, IndexKey } from './table-indexes.ts'
 import {
@@ -34,8 +34,6 @@ import {
 import { type Bounds, copyRow, type Pair, type Row, TableTree, type UndoLog } from './table-tree.ts'
 
 export type { TablePart, TableRange }
-
-const immer = createImmer({ autoFreeze: false })
 
 /** How much of an overlong key an error message shows. */
 const shownKeyLength = 20
@@ -233,7 +231,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     if (!this.has(key)) return undefined
 
     const before = this.get(key)
-    const after = immer.produce(before, change as (value: unknown) => unknown) as Immutable<Value>
+    const after = findImmer('row').produce(before, change as (value: unknown) => unknown) as Immutable<Value>
     if (!Object.is(after, before)) this.set(key, after)
 
     return this.get(key)
