@@ -1,5 +1,5 @@
-// Deterministic random numbers for `ctx.random` and `ctx.id`. They depend only on the group's seed, the index
-// of the log entry and the position of the call within that entry, so every replica generates the same ones.
+// Deterministic random numbers for the machine. They depend only on the group's seed or secret (secret.ts), the
+// index of the log entry and the position of the call within that entry, so every replica generates the same ones.
 
 import { mix } from '../../digest.ts'
 
@@ -47,13 +47,7 @@ export class RandomStream {
   /** Returns a version 8 UUID (RFC 9562), with 122 random bits. */
   uuid(): string {
     const words = [this.#nextUint32(), this.#nextUint32(), this.#nextUint32(), this.#nextUint32()]
-    const hex = words.map(toHex).join('')
-    const variant = variantDigits[this.#nextUint32() >>> 30]
-
-    // The layout is xxxxxxxx-xxxx-8xxx-Vxxx-xxxxxxxxxxxx, where 8 is the version and V the variant.
-    const versionGroup = `8${hex.slice(13, 16)}`
-    const variantGroup = `${variant}${hex.slice(17, 20)}`
-    return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${versionGroup}-${variantGroup}-${hex.slice(20)}`
+    return formatUuid(words.map(toHex).join(''), this.#nextUint32() >>> 30)
   }
 
   /** Mixes 32 bits of the seed into all four words of the state. */
@@ -79,6 +73,18 @@ export class RandomStream {
 
     return result
   }
+}
+
+/**
+ * Formats a version 8 UUID, whose layout is xxxxxxxx-xxxx-8xxx-Vxxx-xxxxxxxxxxxx.
+ *
+ * @param hex at least 32 random hex digits
+ * @param variantBits the two random bits of the digit V
+ */
+export function formatUuid(hex: string, variantBits: number): string {
+  const versionGroup = `8${hex.slice(13, 16)}`
+  const variantGroup = `${variantDigits[variantBits]}${hex.slice(17, 20)}`
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${versionGroup}-${variantGroup}-${hex.slice(20, 32)}`
 }
 
 function rotateLeft(word: number, bits: number): number {

@@ -48,6 +48,9 @@ export interface GroupState {
   /** Seed of the group's randomness; 0 before the first VIEW entry. */
   seed: number
 
+  /** The group's secret (../run/secret.ts). It is missing before protocol version 4, whose digests lack it. */
+  secret?: string
+
   /** The agreed versions; 0 before the first VIEW entry. */
   versions: AgreedVersions
 
@@ -165,7 +168,7 @@ function createEncoder(
 ): ChunkEncoder {
   // `id` and `keys` stay among the other fields and are overwritten below, so they keep their positions.
   const { sessions, timers, effects, metadata, ...otherFields } = state
-  const group: Record<keyof SavedGroup, unknown> = {
+  const group: { [Name in keyof SavedGroup]: unknown } = {
     ...otherFields,
     id: isPrerelease(state.id) ? state.id.prerelease : state.id,
     keys: collections.keys,

@@ -35,6 +35,7 @@ import { findEntryRules } from '../run/entry-rules.ts'
 import { explain, type MachineFailure } from '../run/machine-failure.ts'
 import { Pacer, runSteps, type Steps } from '../run/pacer.ts'
 import { type CommandOutcome, listOutcomes } from '../run/responses.ts'
+import { secretAfter } from '../run/secret.ts'
 import type { LargeCollection } from '../run/state-check.ts'
 import { EntryRunner } from './entry-runner.ts'
 import {
@@ -415,6 +416,7 @@ export class ReplicatedState<State = unknown> {
     group.timeOfDay = entry.timeOfDay
     group.firstRevision = entry.firstRevision
     group.seed = entry.seed
+    if (entry.secret !== undefined) group.secret = entry.secret
     group.revision = context.revisionMax
 
     if (body.type === 'commands') this.#application.recordAppliedBytes(body.commands.length)
@@ -443,6 +445,7 @@ export class ReplicatedState<State = unknown> {
     const group = this.#group
     const nowMs = Math.max(group.timeMs, body.timeMs)
     const seed = body.type === 'view' ? seedAfter(group.seed, body) : group.seed
+    const secret = body.type === 'view' ? secretAfter(group.secret, body) : group.secret
     const timeOfDay = timeOfDayAfter(group.timeOfDay, body)
 
     let { revision, firstRevision } = group
@@ -460,6 +463,7 @@ export class ReplicatedState<State = unknown> {
       nowMs,
       timeOfDay,
       seed,
+      secret,
       revision,
       firstRevision,
       timers,
