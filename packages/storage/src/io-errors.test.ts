@@ -7,6 +7,7 @@ import fs from 'node:fs'
 import fsPromises, { type FileHandle } from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import type { StorageWrite } from '@quorate/core/ports'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import * as assert from 'uvu/assert'
 import { segmentBytes } from './log-writer.ts'
@@ -175,13 +176,10 @@ test('the lock is released if opening the storage fails', async ({ folder: { pat
     return readdirSync(...args)
   }
 
-  Object.assign(fs, { readdirSync: failingReaddir })
-  syncBuiltinESMExports()
-  const error = await openStorage({ path }).catch((thrown: unknown) => thrown)
-  Object.assign(fs, { readdirSync })
-  syncBuiltinESMExports()
-
-  assert.match(String(error), /EMFILE/)
+  {
+    using _readdir = replaceBuiltin(fs, 'readdirSync', failingReaddir as typeof readdirSync)
+    assert.match(String(await openStorage({ path }).catch((thrown: unknown) => thrown)), /EMFILE/)
+  }
 
   await (await openStorage({ path })).close()
 })

@@ -18,17 +18,28 @@ const kills = Number(process.env['QUORATE_STORAGE_KILLS'] ?? (isSample ? 1 : 4))
 const killsPerDirectory = 8
 const writer = fileURLToPath(new URL('writer.test-support.ts', import.meta.url))
 
-/**
- * Kills a process after `ms` of writing. A `loud` process prints the number of each confirmed write, and this
- * function returns the last one. For a `silent` process, it returns 0.
- */
+/** A directory's last kill waits for this many writes, so that a slow host also has something to check. */
+const writesPerDirectoryMin = 60
+
+interface WriterOptions {
+  readonly seed: number
+
+  /** A `loud` process prints the number of each confirmed write. */
+  readonly verbosity: 'loud' | 'silent'
+
+  /** Number of writes that the directory must have before `ms` starts to count. */
+  readonly writesMin: number
+
+  readonly ms: number
+}
+
+/** Kills a process after `ms` of writing. Returns the last write that it reported as confirmed, or 0. */
 async function writeUntilKilled(
   path: string,
-  seed: number,
-  verbosity: 'loud' | 'silent',
-  ms: number,
+  { seed, verbosity, writesMin, ms }: WriterOptions,
 ): Promise<number> {
-  const child = spawn(process.execPath, [...process.execArgv, writer, path, `${seed}`, verbosity], {
+  const args = [writer, path, `${seed}`, verbosity, `${writesMin}`]
+  const child = spawn(process.execPath, [...process.execArgv, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
 
@@ -81,11 +92,13 @@ for (let firstKill = 0; firstKill < kills; firstKill += killsPerDirectory) {
       let previousCount = 0
       const end = Math.min(firstKill + killsPerDirectory, kills)
 
-      // Continues until the storage has more than 50 writes. On a slow host, this takes more kills.
-      for (let kill = firstKill; kill < end || previousCount <= 50; kill++) {
+      for (let kill = firstKill; kill < end; kill++) {
         // Spreads the kills over 20 to 169 ms of writing.
         const ms = 20 + ((kill * 37) % 150)
-        const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
+        const verbosity = kill % 2 === 0 ? 'loud' : 'silent'
+        const writesMin = kill === end - 1 ? writesPerDirectoryMin : 0
+
+        const confirmed = await writeUntilKilled(folder.path, { seed, verbosity, writesMin, ms })
         const count = await verifyContents(folder.path, twin)
 
         // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no
@@ -98,6 +111,8 @@ for (let firstKill = 0; firstKill < kills; firstKill += killsPerDirectory) {
 
         previousCount = count
       }
+
+      assert.ok(previousCount >= lastWithRecord(seed, writesPerDirectoryMin))
     } finally {
       folder.remove()
     }

@@ -10,12 +10,12 @@ import fs, {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { Server } from 'node:net'
 import { join } from 'node:path'
 import { mock } from 'node:test'
 import type { QuorateError } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import { equal, is, match } from 'uvu/assert'
 import { restore } from './backup/restore.ts'
 import { openStorage } from './open-storage.ts'
@@ -24,10 +24,7 @@ import { folderSuite } from './storage.test-support.ts'
 
 const test = folderSuite('symbolic links')
 
-test.after.each(() => {
-  mock.restoreAll()
-  syncBuiltinESMExports()
-})
+test.after.each(() => mock.restoreAll())
 
 /**
  * Creates a data directory, and returns an unrelated folder with one file, named like a stale lock socket.
@@ -74,11 +71,10 @@ test('the directory itself may be a link', async ({ folder: { path } }) => {
 test('a link that replaces the lock folder after the check is not followed', async ({ folder: { path } }) => {
   const elsewhere = await prepare(path)
 
-  mock.method(fs, 'mkdirSync', (lock: string) => {
+  using _mkdir = replaceBuiltin(fs, 'mkdirSync', (lock): undefined => {
     renameSync(lock, `${path}.lock`)
     symlinkSync(elsewhere, lock)
   })
-  syncBuiltinESMExports()
 
   match(await outcome(readStorage(path)), /^StorageFailed/)
   equal(readdirSync(elsewhere), ['1.2'])

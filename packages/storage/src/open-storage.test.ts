@@ -17,10 +17,10 @@ import {
   writeFileSync,
 } from 'node:fs'
 import fsPromises from 'node:fs/promises'
-import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import * as assert from 'uvu/assert'
 import { openStorage, type StorageOptions } from './open-storage.ts'
 import {
@@ -109,19 +109,13 @@ test('a new directory and all new directories above it are synced', async ({ fol
   const synced: unknown[] = []
   const { open } = fsPromises
 
-  fsPromises.open = async (...args) => {
+  using _open = replaceBuiltin(fsPromises, 'open', async (...args) => {
     const file = await open(...args)
     const sync = file.sync.bind(file)
     return Object.assign(file, { sync: () => sync().then(() => synced.push(args[0])) })
-  }
-  syncBuiltinESMExports()
+  })
 
-  try {
-    await populate(join(path, 'a/b'))
-  } finally {
-    fsPromises.open = open
-    syncBuiltinESMExports()
-  }
+  await populate(join(path, 'a/b'))
 
   for (const folder of [dirname(path), path, join(path, 'a'), join(path, 'a/b'), join(path, 'a/b/storage')]) {
     assert.ok(synced.includes(folder), folder)

@@ -1,5 +1,5 @@
-// Child process: continues a workload as fast as it can until it is killed. With `loud` it prints the number
-// of each confirmed write.
+// Child process: continues a workload as fast as it can until it is killed. It prints its first line once the
+// storage is open and has `writesMin` writes. With `loud`, it then prints the number of each confirmed write.
 
 import { writeSync } from 'node:fs'
 import { openStorage } from './open-storage.ts'
@@ -9,6 +9,8 @@ const writesInFlight = 20
 const stdoutFd = 1
 
 const [path, seed, verbosity] = process.argv.slice(2) as [string, string, 'loud' | 'silent']
+const writesMin = Number(process.argv[5])
+
 const storage = await openStorage({ path })
 const stored = await storage.load()
 
@@ -17,7 +19,7 @@ const workload = new Workload(Number(seed))
 let writeCount = stored?.record.commit ?? 0
 for (let i = 0; i < writeCount; i++) workload.next()
 
-writeSync(stdoutFd, 'open\n')
+if (writeCount >= writesMin) writeSync(stdoutFd, 'open\n')
 for (let i = 0; i < writesInFlight; i++) writeNext()
 
 function writeNext(): void {
@@ -26,7 +28,9 @@ function writeNext(): void {
 
   storage.write(workload.next(), (error) => {
     if (error !== undefined) throw error
-    if (verbosity === 'loud') writeSync(stdoutFd, `${number}\n`)
+
+    const isReported = verbosity === 'loud' ? number >= writesMin : number === writesMin
+    if (isReported) writeSync(stdoutFd, `${number}\n`)
     writeNext()
   })
 }

@@ -3,12 +3,12 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import fsPromises from 'node:fs/promises'
-import { syncBuiltinESMExports } from 'node:module'
 import { Readable } from 'node:stream'
 import { QuorateError, type QuorateErrorCode, type Replica } from '@quorate/core'
 import { stateAtEnd, upTo } from '@quorate/core/internal/tools'
 import type { Stored } from '@quorate/core/ports'
 import { ledger, note, openStored, smallLog, TestFolder } from '@quorate/test-support/ledger'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import { suite } from 'uvu'
 import { equal, instance, is, match, ok } from 'uvu/assert'
 import { encodeBackup } from './encode-backup.ts'
@@ -200,18 +200,15 @@ test('other files, missing files and backups with a newer format are rejected', 
 test('if the disk fails while a backup is read, the error names the file', async () => {
   const { open } = fsPromises
 
-  fsPromises.open = async (...args) => {
+  using _open = replaceBuiltin(fsPromises, 'open', async (...args) => {
     const handle = await open(...args)
     handle.read = async () => {
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' })
     }
     return handle
-  }
-  syncBuiltinESMExports()
+  })
 
   const error = await openBackup(file('whole')).catch((thrown: unknown) => thrown)
-  fsPromises.open = open
-  syncBuiltinESMExports()
 
   is((error as QuorateError).code, 'StorageFailed')
   match(String(error), /whole\.backup cannot be read: EIO/)
@@ -297,15 +294,12 @@ test('a backup fails, but keeps the finished file, if its folder cannot be synce
   const { stored, close } = await openBackup(file('whole'))
   const { open } = fsPromises
 
-  fsPromises.open = async (path, ...args) => {
+  using _open = replaceBuiltin(fsPromises, 'open', async (path, ...args) => {
     if (path === folder.path) throw new Error('EACCES')
     return open(path, ...args)
-  }
-  syncBuiltinESMExports()
+  })
 
   const error = await writeBackup(file('unsynced'), encodeBackup(stored)).catch(String)
-  fsPromises.open = open
-  syncBuiltinESMExports()
 
   match(String(error), /unsynced.backup is complete, but .*: EACCES/)
 
@@ -316,13 +310,14 @@ test('a backup fails, but keeps the finished file, if its folder cannot be synce
 test('a backup keeps the finished file if the first attempt to remove its temporary file fails', async () => {
   const { stored, close } = await openBackup(file('whole'))
   const { rm } = fsPromises
+  let hasFailed = false
 
-  fsPromises.rm = async () => {
-    fsPromises.rm = rm
-    syncBuiltinESMExports()
+  using _rm = replaceBuiltin(fsPromises, 'rm', async (...args) => {
+    if (hasFailed) return rm(...args)
+
+    hasFailed = true
     throw new Error('EIO')
-  }
-  syncBuiltinESMExports()
+  })
 
   const error = await writeBackup(file('unremoved'), encodeBackup(stored)).catch(String)
 

@@ -2,7 +2,6 @@
 
 import fs, { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import fsPromises from 'node:fs/promises'
-import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { MemoryNetwork, type QuorumPolicy } from '@quorate/core'
 import { ChunkDecoder, type Incarnation, ReplicatedState } from '@quorate/core/internal/simulation'
@@ -18,6 +17,7 @@ import {
   TestFolder,
   words,
 } from '@quorate/test-support/ledger'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -299,18 +299,15 @@ test('files that another process creates in the directory during a restore are k
 })
 
 test('a directory in use is also rejected on XFS, where the rename fails with EEXIST', async () => {
-  const { renameSync } = fs
   const renameOnXfs = (): never => {
     throw Object.assign(new Error('file already exists'), { code: 'EEXIST' })
   }
-  const replaceRename = (rename: typeof renameSync): void => {
-    fs.renameSync = rename
-    syncBuiltinESMExports()
-  }
+  using replacements = new DisposableStack()
 
   // Replace the rename only at the first chunk. Before that, `restore` must rename another folder.
-  const outcome = await restoreWhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
-  replaceRename(renameSync)
+  const outcome = await restoreWhile(folder.file('on-xfs'), () => {
+    replacements.use(replaceBuiltin(fs, 'renameSync', renameOnXfs))
+  })
 
   match(outcome, /is not empty\. Choose another directory/)
 })
@@ -334,16 +331,13 @@ test('a restore leaves nothing behind if the directory cannot be synced', async 
   const source = await openStored(folder.storage(1))
   const { open } = fsPromises
 
-  fsPromises.open = async (file, ...args) => {
+  using _open = replaceBuiltin(fsPromises, 'open', async (file, ...args) => {
     // Fails only the sync that follows once both folders are in place.
     if (file === path && `${readdirSync(path).sort()}` === 'lock,storage') throw new Error('EMFILE')
     return open(file, ...args)
-  }
-  syncBuiltinESMExports()
+  })
 
   const error = await restore(source.stored, path, {}).catch(String)
-  fsPromises.open = open
-  syncBuiltinESMExports()
 
   match(String(error), /EMFILE/)
   ok(!existsSync(path))
@@ -356,15 +350,12 @@ test('a restore leaves nothing behind if only some of its files can be moved int
   const source = await openStored(folder.storage(1))
   const { renameSync } = fs
 
-  fs.renameSync = (from, to) => {
+  using _rename = replaceBuiltin(fs, 'renameSync', (from, to) => {
     if (to === join(path, 'storage')) throw new Error('EIO')
     renameSync(from, to)
-  }
-  syncBuiltinESMExports()
+  })
 
   const error = await restore(source.stored, path, {}).catch(String)
-  fs.renameSync = renameSync
-  syncBuiltinESMExports()
 
   match(String(error), /EIO/)
   ok(!existsSync(path))

@@ -1,8 +1,8 @@
 // A host trusts its configuration and its keys after a reboot, so they must be on disk, and not just readable.
 
 import fs, { readFileSync } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
+import { replaceBuiltin } from '@quorate/test-support/replace-builtin'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
@@ -10,19 +10,11 @@ import { replaceFile } from './files.ts'
 
 const folder = temporaryFolder('host-files')
 const path = join(folder, 'authkey')
-const { fsyncSync } = fs
-
-function replaceSync(sync: (descriptor: number) => void): void {
-  fs.fsyncSync = sync
-  syncBuiltinESMExports()
-}
-
-test.after.each(() => replaceSync(fsyncSync))
 
 test('a new file is synced before it gets its name, and its folder afterwards', () => {
   replaceFile(path, 'old', 0o600)
   const syncs: string[] = []
-  replaceSync((descriptor) => {
+  using _sync = replaceBuiltin(fs, 'fsyncSync', (descriptor) => {
     const kind = fs.fstatSync(descriptor).isDirectory() ? 'folder' : 'file'
     syncs.push(`${kind}, while the content is ${readFileSync(path)}`)
   })
@@ -34,7 +26,7 @@ test('a new file is synced before it gets its name, and its folder afterwards', 
 
 test('content that the disk rejects never replaces the old content', () => {
   replaceFile(path, 'old', 0o600)
-  replaceSync(() => {
+  using _sync = replaceBuiltin(fs, 'fsyncSync', () => {
     throw new Error('EIO: i/o error')
   })
 
