@@ -1,7 +1,8 @@
 // The impostor is a real Corosync that an unprivileged user runs in order to pose as the host's daemon.
 
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { temporaryFolder } from './temporary-folder.ts'
 import { run } from './tools.ts'
 
@@ -72,12 +73,24 @@ export async function buildImpostor(): Promise<Readonly<Record<string, string | 
 }
 
 /**
+ * Copies Corosync and its libraries into `folder`, and returns the path of the binary. The test runner may
+ * have unpacked them into a folder that only root can read.
+ */
+export function copyCorosync(folder: string): string {
+  const binary = execFileSync('sh', ['-c', 'command -v corosync'], { encoding: 'utf8' }).trim()
+  const libraries = execFileSync('ldd', [binary], { encoding: 'utf8' }).match(/(?<==> )\/.*(?= \()/g) ?? []
+
+  for (const file of [binary, ...libraries]) copyFileSync(file, join(folder, basename(file)))
+  return join(folder, basename(binary))
+}
+
+/**
  * Returns a shell script, to be run as root, that drops its privileges and executes the impostor.
  *
- * @param folder contains the files from `buildImpostor`
+ * @param folder contains the files from `buildImpostor`, and any from `copyCorosync`
  */
-export function runImpostor(folder: string): string {
+export function runImpostor(folder: string, binary = '/usr/sbin/corosync'): string {
   const dropPrivileges = `setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-groups`
-  const corosync = `env LD_PRELOAD=${folder}/preload.so /usr/sbin/corosync -f -c conf`
+  const corosync = `env LD_PRELOAD=${folder}/preload.so LD_LIBRARY_PATH=${folder} ${binary} -f -c conf`
   return `cd ${folder}; chown ${impostorUid} .; exec ${dropPrivileges} ${corosync}`
 }
