@@ -4,11 +4,10 @@
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, shortTokenMs } from '../support/cluster-test.ts'
 import { DiskReplica, untilQuorate } from '../support/disk-replicas.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-const test = clusterTest('policy votequorum')
 const lastManStandingWindowMs = 5000
 
 /** Error codes of a replica that rejects a write and a read. */
@@ -25,12 +24,20 @@ const replica = (nodeid: number): DiskReplica => replicas[nodeid - 1] as DiskRep
 const start = (nodeids: readonly number[]): Promise<DiskReplica[]> =>
   Promise.all(nodeids.map((nodeid) => DiskReplica.start(cluster.node(nodeid), 'votequorum')))
 
-/** Waits until all of these replicas form a group, and checks that they have the same words. */
+/**
+ * Waits until all of these replicas vote in one group, and checks that they have the same words.
+ *
+ * Being primary is not enough for a read. A returning voter first joins as a standby, and then starts another
+ * round (R5.45). A member whose PROMISE is late in such rounds can be left out for longer than `noQuorumMs`
+ * (R5.7), and then rejects reads.
+ */
 async function assertAgreement(nodeids: readonly number[], words: string): Promise<void> {
   for (const nodeid of nodeids) {
     await replica(nodeid).waitForGroup(nodeids)
-    is(await replica(nodeid).read(), words)
+    await replica(nodeid).ready()
   }
+
+  for (const nodeid of nodeids) is(await replica(nodeid).read(), words)
 }
 
 /** Returns the nodes that this replica reports as missing. */
@@ -45,27 +52,31 @@ async function expectedVotes(nodeid: number): Promise<number> {
   return Number(/^Expected votes: +(\d+)$/m.exec(stdout)?.[1])
 }
 
-test('the nodes of corosync.conf vote if the options name no voters', async () => {
+const twoNode = clusterTest('policy votequorum with two_node')
+
+twoNode.before(async () => {
   // Without wait_for_all, only the policy keeps a node from going on alone after a start.
   cluster = await CorosyncCluster.start({
     nodes: 2,
-    tokenMs: 500,
+    tokenMs: shortTokenMs,
     quorum: { twoNode: true, waitForAll: false },
   })
 
   replicas = await start([1, 2])
+})
 
+twoNode('the nodes of corosync.conf vote if the options name no voters', async () => {
   equal(await replica(1).remote.call('configuredNodes'), [1, 2])
   equal((await replica(2).status()).voters, [1, 2])
 })
 
-test('two_node: both nodes together commit what either of them submits', async () => {
+twoNode('both nodes together commit what either of them submits', async () => {
   await replica(1).add('one')
   await replica(2).add('two')
   await assertAgreement([1, 2], 'one two')
 })
 
-test('two_node: both nodes stay quorate in a partition, and neither commits', async () => {
+twoNode('both nodes stay quorate in a partition, and neither commits', async () => {
   await cluster.partition([[1], [2]])
   for (const nodeid of [1, 2]) await untilQuorate(cluster, nodeid, [nodeid], quorate)
 
@@ -73,7 +84,7 @@ test('two_node: both nodes stay quorate in a partition, and neither commits', as
   equal([await missingAt(1), await missingAt(2)], [[2], [1]])
 })
 
-test('two_node: a node continues alone after its peer is reported as fenced', async () => {
+twoNode('a node continues alone after its peer is reported as fenced', async () => {
   await replica(2).powerOff()
 
   equal(await replica(1).refusalsIn([1]), rejected)
@@ -84,17 +95,20 @@ test('two_node: a node continues alone after its peer is reported as fenced', as
   is(await replica(1).read(), 'one two alone')
 })
 
-test('two_node: the fenced node returns with its old log, and does not commit even after a wrong fencing report', async () => {
-  await replica(2).powerOn()
-  await untilQuorate(cluster, 2, [2], quorate)
-  equal(await replica(2).refusalsIn([2]), rejected)
+twoNode(
+  'the fenced node returns with its old log, and does not commit even after a wrong fencing report',
+  async () => {
+    await replica(2).powerOn()
+    await untilQuorate(cluster, 2, [2], quorate)
+    equal(await replica(2).refusalsIn([2]), rejected)
 
-  // The report is wrong, because node 1 runs. The restarted node 2 must not go on from its old log.
-  await replica(2).reportFenced(1)
-  equal(await replica(2).refusalsIn([2]), rejected)
-})
+    // The report is wrong, because node 1 runs. The restarted node 2 must not go on from its old log.
+    await replica(2).reportFenced(1)
+    equal(await replica(2).refusalsIn([2]), rejected)
+  },
+)
 
-test('two_node: once the network is restored, the fenced node catches up, and both are needed again', async () => {
+twoNode('once the network is restored, the fenced node catches up, and both are needed again', async () => {
   await cluster.heal()
   await assertAgreement([1, 2], 'one two alone')
 
@@ -102,7 +116,7 @@ test('two_node: once the network is restored, the fenced node catches up, and bo
   await assertAgreement([1, 2], 'one two alone together')
 })
 
-test('two_node: a fencing report about a node in the view is rejected and has no effect', async () => {
+twoNode('a fencing report about a node in the view is rejected and has no effect', async () => {
   await replica(1).reportFenced(2)
   await replica(1).remote.waitFor('a refusal', (warnings) =>
     warnings.some((warning) => warning.notice === 'fencing-rejected' && warning.fenced === 2),
@@ -115,7 +129,7 @@ test('two_node: a fencing report about a node in the view is rejected and has no
   await replica(1).waitForGroup([1, 2])
 })
 
-test('two_node: a crashed replica can be reported as fenced while its node is still in the ring', async () => {
+twoNode('a crashed replica can be reported as fenced while its node is still in the ring', async () => {
   await replica(2).crash()
 
   equal(await replica(1).refusalsIn([1]), rejected)
@@ -126,23 +140,28 @@ test('two_node: a crashed replica can be reported as fenced while its node is st
   await assertAgreement([1, 2], 'one two alone together again')
 })
 
-test('two_node: the cluster shuts down', async () => {
-  await cluster.close()
-})
+twoNode.after(() => cluster?.close())
 
-test('last_man_standing: four nodes commit', async () => {
+twoNode.run()
+
+const lastManStanding = clusterTest('policy votequorum with last_man_standing')
+
+lastManStanding.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 4,
-    tokenMs: 500,
+    tokenMs: shortTokenMs,
     quorum: { lastManStanding: true, lastManStandingWindowMs, waitForAll: true },
   })
 
   replicas = await start([1, 2, 3, 4])
+})
+
+lastManStanding('four nodes commit', async () => {
   await replica(4).add('four')
   await assertAgreement([1, 2, 3, 4], 'four')
 })
 
-test('last_man_standing: three of four nodes are quorate, but need a fencing report for the fourth', async () => {
+lastManStanding('three of four nodes are quorate, but need a fencing report for the fourth', async () => {
   await replica(4).powerOff()
   await untilQuorate(cluster, 1, [1, 2, 3], quorate)
 
@@ -156,7 +175,7 @@ test('last_man_standing: three of four nodes are quorate, but need a fencing rep
   await assertAgreement([1, 2, 3], 'four three')
 })
 
-test('last_man_standing: two of four nodes continue after the expected votes have shrunk', async () => {
+lastManStanding('two of four nodes continue after the expected votes have shrunk', async () => {
   await waitUntil(async () => (await expectedVotes(1)) === 3 && (await expectedVotes(2)) === 3)
   await replica(3).powerOff()
   await untilQuorate(cluster, 1, [1, 2], quorate)
@@ -169,7 +188,7 @@ test('last_man_standing: two of four nodes continue after the expected votes hav
   await assertAgreement([1, 2], 'four three two')
 })
 
-test('last_man_standing: the last node is not quorate, and does not commit even after fencing reports', async () => {
+lastManStanding('the last node is not quorate, and does not commit even after fencing reports', async () => {
   await replica(2).powerOff()
   await untilQuorate(cluster, 1, [1], inquorate)
   await replica(1).reportFenced(2)
@@ -177,7 +196,7 @@ test('last_man_standing: the last node is not quorate, and does not commit even 
   equal(await replica(1).refusalsIn([1]), rejected)
 })
 
-test('last_man_standing: all nodes return, and nothing that was committed is lost', async () => {
+lastManStanding('all nodes return, and nothing that was committed is lost', async () => {
   for (const nodeid of [2, 3, 4]) await replica(nodeid).powerOn()
   await assertAgreement([1, 2, 3, 4], 'four three two')
 
@@ -185,7 +204,7 @@ test('last_man_standing: all nodes return, and nothing that was committed is los
   await assertAgreement([1, 2, 3, 4], 'four three two all')
 })
 
-test('last_man_standing: two of four nodes are not quorate if the other two fail at the same time', async () => {
+lastManStanding('two of four nodes are not quorate if the other two fail at the same time', async () => {
   await Promise.all([replica(3).powerOff(), replica(4).powerOff()])
   await untilQuorate(cluster, 1, [1, 2], inquorate)
   await replica(1).reportFenced(3)
@@ -194,17 +213,20 @@ test('last_man_standing: two of four nodes are not quorate if the other two fail
   equal(await replica(1).refusalsIn([1, 2]), rejected)
 })
 
-test('last_man_standing: after half of the nodes failed, three nodes do not commit until the fourth is back', async () => {
-  // Corosync on node 3 starts while there is no quorum. With `wait_for_all`, it then waits for all nodes.
-  await replica(3).powerOn()
-  await untilQuorate(cluster, 3, [1, 2, 3], inquorate)
+lastManStanding(
+  'after half of the nodes failed, three nodes do not commit until the fourth is back',
+  async () => {
+    // Corosync on node 3 starts while there is no quorum. With `wait_for_all`, it then waits for all nodes.
+    await replica(3).powerOn()
+    await untilQuorate(cluster, 3, [1, 2, 3], inquorate)
 
-  equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
+    equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
 
-  await replica(4).powerOn()
-  await assertAgreement([1, 2, 3, 4], 'four three two all')
-})
+    await replica(4).powerOn()
+    await assertAgreement([1, 2, 3, 4], 'four three two all')
+  },
+)
 
-test.after(() => cluster?.close())
+lastManStanding.after(() => cluster?.close())
 
-test.run()
+lastManStanding.run()

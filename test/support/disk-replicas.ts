@@ -63,6 +63,11 @@ export class DiskReplica {
     await this.open()
   }
 
+  /** Waits until the replica is primary and, if it is a returning voter, has its vote back. */
+  ready(): Promise<void> {
+    return this.remote.call('untilReady', hangLimitMs)
+  }
+
   add(word: string, deadlineMs: number = hangLimitMs): Promise<void> {
     return this.remote.call('add', word, deadlineMs)
   }

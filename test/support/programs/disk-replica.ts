@@ -65,6 +65,7 @@ serve({
     await replica().close()
   },
 
+  untilReady: (deadlineMs: number) => replica().ready({ deadlineMs }),
   add: (word: string, deadlineMs: number) => replica().with({ deadlineMs }).submit.add(word),
   read: (deadlineMs: number) => replica().read(({ words }) => words.join(' '), { deadlineMs }),
 
