@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { clusterTest, needsRoot } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs, needsRoot } from '../support/cluster-test.ts'
 import {
   type CpgProgram,
   failureOf,
@@ -27,9 +27,12 @@ async function startAsNobody(): Promise<CpgProgram> {
   return client
 }
 
-test('without a daemon, opening fails with CS_ERR_LIBRARY and the advice to start it', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: longTokenMs })
   root = await startCpg(cluster.node(1))
+})
+
+test('without a daemon, opening fails with CS_ERR_LIBRARY and the advice to start it', async () => {
   const votes = await Remote.start(cluster.node(1), 'votequorum')
   const attempts = [
     () => root.call('open', 'none'),

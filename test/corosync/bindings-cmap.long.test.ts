@@ -23,10 +23,12 @@ async function cmapctl(...args: string[]): Promise<string> {
   return (await cluster.node(1).exec('corosync-cmapctl', args)).stdout.trim()
 }
 
-test('without a daemon, opening fails with CS_ERR_LIBRARY', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, daemons: [] })
   client = await startCmap(cluster.node(1))
+})
 
+test('without a daemon, opening fails with CS_ERR_LIBRARY', async () => {
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
 })
 

@@ -24,7 +24,7 @@ let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
 
-test('a client starts on each of two nodes', async () => {
+test.before(async () => {
   cluster = await sharedCluster(longTokenMs)
   one = await startCpg(cluster.node(1))
   two = await startCpg(cluster.node(2))

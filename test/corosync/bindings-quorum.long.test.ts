@@ -27,7 +27,7 @@ const enabledFlags = ({ flags }: VoteQuorumInfo): string[] =>
     .filter(([, set]) => set)
     .map(([flag]) => flag)
 
-test('the first of two nodes is not quorate if the cluster waits for all', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 2,
     daemons: [1],
@@ -38,7 +38,9 @@ test('the first of two nodes is not quorate if the cluster waits for all', async
   votes = await Remote.start(cluster.node(1), 'votequorum')
   await client.call('openQuorum', 'q')
   await votes.call('open')
+})
 
+test('the first of two nodes is not quorate if the cluster waits for all', async () => {
   is(await client.call('getQuorum', 'q', 'quorate'), false)
 })
 

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { type CmapProgram, codeOf, startCmap } from '../support/programs/cmap-client.ts'
 import {
   type ConfigMapProgram,
@@ -29,8 +29,8 @@ const put = (...args: unknown[]): Promise<unknown> => writer.call('set', 'c', ..
 const countEvents = (type: 'up' | 'down'): number =>
   client.events.filter((event) => event.type === type).length
 
-test('two processes use one daemon', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
   const node = cluster.node(1)
   ;[client, writer] = await Promise.all([startConfigMap(node), startCmap(node)])
   await Promise.all([call('open'), writer.call('open', 'c')])
@@ -152,7 +152,7 @@ test('a reload that changes 50 keys is reported as one set, each key once', asyn
   const node = cluster.node(1)
   node.configure((conf) => {
     for (let i = 0; i < 50; i++) conf.set(`service.k${i}`, `v${i}`)
-    conf.set('totem.token', 1500)
+    conf.set('totem.token', 7000)
   })
   await node.reload()
 
@@ -161,7 +161,9 @@ test('a reload that changes 50 keys is reported as one set, each key once', asyn
     few?.map((line) => line.split(':')[0]),
     ['reload', 'service.k1', ...numberedKeys(10, 19)],
   )
-  equal(await waitForSets(client, 'token', 1), [['reload', 'totem.token: uint32 500 → uint32 1500']])
+  equal(await waitForSets(client, 'token', 1), [
+    ['reload', `totem.token: uint32 ${longTokenMs} → uint32 7000`],
+  ])
 
   const isReload = ({ cause }: { cause: string }): boolean => cause === 'reload'
   await client.waitFor('the reload', () => setsOf(client, 'service').some(isReload))

@@ -3,7 +3,7 @@
 import type { CmapValue } from '@quorate/cmap-config'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
-import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs, sharedCluster } from '../support/cluster-test.ts'
 import { configMapContract } from '../support/config-map-contract.ts'
 import {
   type CmapProgram,
@@ -32,10 +32,14 @@ let contract: ConfigMapProgram
 /** Calls an operation on the client's main connection, which is named 'c'. */
 const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 
-test('cmap_track_add reports the old and new value of each change, but nothing if the value stays the same', async () => {
-  cluster = await sharedCluster(shortTokenMs)
+test.before(async () => {
+  cluster = await sharedCluster(longTokenMs)
   client = await startCmap(cluster.node(1))
+  contract = await startConfigMap(cluster.node(1))
   await call('open')
+})
+
+test('cmap_track_add reports the old and new value of each change, but nothing if the value stays the same', async () => {
   await call('track', 'life', 'life.key', allEvents)
 
   await call('set', 'life.key', 'uint8', 1)
@@ -296,10 +300,6 @@ test('in the stats map, PREFIX needs ADD and DELETE, and then reports clients th
       ({ event, key }) => event === 'DELETE' && key.includes(`.${guest.pid}.`),
     ),
   )
-})
-
-test('the process that runs the contract starts', async () => {
-  contract = await startConfigMap(cluster.node(1))
 })
 
 const cases = configMapContract({ open: () => Promise.reject(new Error('This process runs no cases.')) })

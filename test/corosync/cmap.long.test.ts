@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { configMapContract } from '../support/config-map-contract.ts'
 import { codeOf } from '../support/programs/cmap-client.ts'
 import { type ConfigMapProgram, startConfigMap, waitForSets } from '../support/programs/config-map-client.ts'
@@ -23,9 +23,12 @@ interface ResourceUse {
   readonly heapBytes: number
 }
 
-test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing behind', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: longTokenMs })
   client = await startConfigMap(cluster.node(1))
+})
+
+test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing behind', async () => {
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
 
   const before = await client.call<ResourceUse>('held')

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { TransportEvent } from '@quorate/core/ports'
 import { CorosyncCluster } from '@quorate/testkit'
 import * as assert from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { Remote } from '../support/remote.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
@@ -51,7 +51,7 @@ interface Fixture {
  * `work`. The process first joins 100 times, to allocate everything that is needed only once.
  */
 async function assertNoLeaks(work: (fixture: Fixture) => Promise<void>): Promise<void> {
-  await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: 300 })
+  await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
   const remote = await Remote.start<TransportEvent>(cluster.node(1), 'endurance', ['--expose-gc'])
 
   await remote.call('cycles', 100)

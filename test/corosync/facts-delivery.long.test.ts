@@ -36,7 +36,7 @@ async function joinAll(group: string): Promise<void> {
 const findEventIndex = (nodeid: number, matches: (event: CpgEvent) => boolean, from = 0): number =>
   client(nodeid).events.findIndex((event, i) => i >= from && matches(event))
 
-test('a client starts on each of three nodes', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs })
   clients = await Promise.all(cluster.nodes.map(startCpg))
 })

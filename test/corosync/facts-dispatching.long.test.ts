@@ -40,7 +40,7 @@ async function whilePaused(work: () => Promise<void>): Promise<void> {
   }
 }
 
-test('a client starts on each of two nodes', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs })
   ;[one, two] = (await Promise.all(cluster.nodes.map(startCpg))) as [CpgProgram, CpgProgram]
 })

@@ -58,7 +58,7 @@ const waitForMerge = (): Promise<void> =>
     return rings.size === 1
   }, 'all programs know the same ring')
 
-test('a client starts on each of three nodes', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 3 })
   clients = await Promise.all(cluster.nodes.map(startCpg))
 })

@@ -23,7 +23,7 @@ let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
 
-test('a client starts on each of two nodes', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs })
   ;[one, two] = (await Promise.all(cluster.nodes.map(startCpg))) as [CpgProgram, CpgProgram]
 })

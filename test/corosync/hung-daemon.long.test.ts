@@ -17,10 +17,12 @@ let client: Remote<never>
 const withTimeout = <T>(work: Promise<T>): Promise<T | 'waits'> =>
   Promise.race([work, sleep(hangLimitMs, 'waits' as const, { ref: false })])
 
-test('a daemon that hangs during a join does not block the event loop', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 1 })
   client = await Remote.start(cluster.node(1), 'hung-daemon')
+})
 
+test('a daemon that hangs during a join does not block the event loop', async () => {
   // The client pauses the daemon after each new connection. It returns its node id and the configured nodes.
   equal(await withTimeout(client.call('join', cluster.node(1).daemon.pid)), [1, [1]])
 })

@@ -29,10 +29,11 @@ const cmapctl = async (nodeid: number, ...args: string[]): Promise<void> => {
   is(code, 0, stderr)
 }
 
-test("strings in corosync.conf are converted to the schema's types", async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 3,
     daemons: [1, 2],
+    // Short, because a test waits until node 3 is excluded. Other tests expect exactly this value.
     tokenMs: 500,
     quorum: { votes: { 1: 3 } },
     configure(conf) {
@@ -45,7 +46,9 @@ test("strings in corosync.conf are converted to the schema's types", async () =>
     LiveConfigProgram,
     LiveConfigProgram,
   ]
+})
 
+test("strings in corosync.conf are converted to the schema's types", async () => {
   for (const client of [first, second]) {
     await client.call('open')
     equal(await client.call('follow', 'service'), {

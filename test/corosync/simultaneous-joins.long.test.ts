@@ -14,7 +14,7 @@ const rounds = 80
 
 let cluster: CorosyncCluster
 
-test('the cluster starts', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: 10_000 })
 })
 

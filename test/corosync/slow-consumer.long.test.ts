@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { equal, is, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { type CpgProgram, eventsOf, joinGroup, startCpg } from '../support/programs/cpg-client.ts'
 import { startReplica } from '../support/replicas.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
@@ -54,8 +54,8 @@ async function whilePaused(work: () => Promise<void>): Promise<void> {
   }
 }
 
-test('a replica and a process of another group run on one node', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: longTokenMs })
   replica = startReplica(cluster, 1, { voters: [1] })
   consumer = await startCpg(cluster.node(1))
   sender = await startCpg(cluster.node(2))
@@ -117,9 +117,10 @@ test('if the daemon hangs during a check for slow consumers, the replica still r
   }
 })
 
-test('the replica printed no errors, and the cluster shuts down', async () => {
+test('the replica printed no errors', () => {
   is(replica.stderr, '')
-  await cluster.close()
 })
+
+test.after(() => cluster?.close())
 
 test.run()

@@ -113,7 +113,7 @@ async function assertStreamDelivered(
   )
 }
 
-test('the cluster starts', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 3 })
 })
 

@@ -170,7 +170,7 @@ async function waitForBothOnline(): Promise<void> {
   }, 'Pacemaker runs the tag on the second host')
 }
 
-test('two hosts start a group with the votequorum policy', async () => {
+test.before(async () => {
   chmodSync(folder, 0o1777)
 
   cluster = await CorosyncCluster.start({

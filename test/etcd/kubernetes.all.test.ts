@@ -62,7 +62,7 @@ const configMap = (name: string, data: object = {}, metadata: object = {}) => ({
 const configMapsPath = '/api/v1/namespaces/shop/configmaps'
 let firstVersion: string
 
-test('the API server and the controllers start', async () => {
+test.before(async () => {
   hosts = await Hosts.start()
   await hosts.quorate('tls', 'client', 'kubernetes', '--role', 'operator', '--out', hosts.file('kubernetes'))
 

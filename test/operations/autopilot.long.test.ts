@@ -65,7 +65,7 @@ const connect = (nodeid: number): StoreClient =>
     deadlineMs: hangLimitMs,
   })
 
-test('a group starts on three hosts', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 6,
     tokenMs: longTokenMs,

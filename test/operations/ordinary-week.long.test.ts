@@ -108,7 +108,7 @@ const listStarted = (prefix: string): string[] =>
 
 const openGate = (gate: string): void => writeFileSync(join(folder, gate), '')
 
-test('three nodes start, and their leases follow the timeouts of Corosync', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 3,
     tokenMs: 3_000,
@@ -117,7 +117,9 @@ test('three nodes start, and their leases follow the timeouts of Corosync', asyn
 
   for (const { id } of cluster.nodes) start(id)
   await waitUntilReady(2)
+})
 
+test('leases follow the timeouts of Corosync', async () => {
   // The default TTL is 7 s + 2.5 × (token + consensus). With three nodes, token is 3,000 + 650 ms, and
   // consensus is 1.2 times that.
   is((await get<Status>(2, '/queries/admin/status')).leaseMs, 27_075)

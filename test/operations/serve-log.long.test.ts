@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream'
 import { connect, JobClient } from '@quorate/client'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { match, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, shortTokenMs } from '../support/cluster-test.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
@@ -38,7 +38,7 @@ async function waitForMessage(log: readonly string[], expected: RegExp, skipped 
 }
 
 test('the log says where the service listens, and what to do when it has lost its majority', async () => {
-  await using cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: 500 })
+  await using cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: shortTokenMs })
   const first = serve(cluster.node(1), '--operator', '/run/operator')
   await waitForMessage(
     first,

@@ -24,10 +24,12 @@ const hasCode =
   ({ standing }: Status): boolean =>
     standing.code === code
 
-test('each node reports the addresses of all nodes, from corosync.conf', async () => {
+test.before(async () => {
   cluster = await sharedCluster(shortTokenMs)
   for (const { id } of cluster.nodes) start(id)
+})
 
+test('each node reports the addresses of all nodes, from corosync.conf', async () => {
   for (const { id } of cluster.nodes) {
     // A node's first report can come before the node listens, and then has no address.
     const isComplete = (status: Status): boolean =>

@@ -158,7 +158,7 @@ async function changeVoters(
   await waitForTraffic()
 }
 
-test('a group starts on one host', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 8,
     tokenMs: longTokenMs,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
@@ -55,8 +55,8 @@ async function snapshotAfter(entries: number, whileDown?: () => Promise<void>): 
   return JSON.parse(text).snapshot
 }
 
-test('three replicas form a group', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: shortTokenMs })
   for (const nodeid of [1, 2, 3]) start(nodeid)
   await allUpToDate(replicas)
 })
@@ -76,10 +76,11 @@ test('a node that was down receives a snapshot if no replica retains all entries
   ok(Number(await snapshotAfter(retainedEntriesMax * 2)) > committed)
 })
 
-test('the cluster shuts down without errors', async () => {
+test('the replicas close without errors', async () => {
   await Promise.all(replicas.map((member) => member.request('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
-  await cluster.close()
 })
+
+test.after(() => cluster?.close())
 
 test.run()

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, match } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { breakingDisk, breakingUnavailable, type FailingDisk, fillingDisk } from '../support/failing-disk.ts'
 import { allUpToDate, digests, startReplica, Writer } from '../support/replicas.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
@@ -64,8 +64,8 @@ async function repairAndRestart(nodeid: number): Promise<void> {
   start(nodeid)
 }
 
-test('three replicas form a group', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
   disks.set(3, await fillingDisk(cluster.node(3)))
   if (breakingUnavailable() === null) disks.set(2, await breakingDisk(cluster.node(2)))
   for (const nodeid of [1, 2, 3]) start(nodeid)
@@ -111,10 +111,11 @@ test('everything that a replica has acked is on its disk, even if the disk becam
   for (const writer of writers) await writer.assertKept(replica(2))
 })
 
-test('the cluster shuts down without errors', async () => {
+test('the replicas close without errors', async () => {
   await Promise.all(replicas.slice(1).map((member) => member.request('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
-  await cluster.close()
 })
+
+test.after(() => cluster?.close())
 
 test.run()

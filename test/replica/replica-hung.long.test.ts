@@ -5,7 +5,7 @@
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is, ok } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
@@ -43,8 +43,8 @@ async function resume(nodeid: number): Promise<void> {
   is((await digests(replicas)).length, 1)
 }
 
-test('three replicas form a group', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 4, tokenMs: 500 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 4, tokenMs: longTokenMs })
   replicas = [1, 2, 3].map((nodeid) => startReplica(cluster, nodeid))
   await allUpToDate(replicas)
 })
@@ -82,9 +82,10 @@ for (const hanging of [1, 3]) {
   })
 }
 
-test('the cluster shuts down without errors', async () => {
+test('the replicas printed no errors', () => {
   for (const { stderr } of replicas) is(stderr, '')
-  await cluster.close()
 })
+
+test.after(() => cluster?.close())
 
 test.run()

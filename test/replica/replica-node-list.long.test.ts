@@ -5,7 +5,7 @@
 import type { ConfSection } from '@quorate/testkit'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
 import { DiskReplica } from '../support/disk-replicas.ts'
 import { failureOf } from '../support/programs/cpg-client.ts'
 
@@ -28,16 +28,19 @@ async function assertWarned(replica: DiskReplica): Promise<void> {
   equal(replica.remote.events, [expected])
 }
 
-test('the voters of a new group are the nodes that corosync.conf lists', async () => {
+test.before(async () => {
   cluster = await CorosyncCluster.start({
     nodes: 3,
-    tokenMs: 500,
+    tokenMs: longTokenMs,
     daemons: [1, 2],
     configure: (conf, nodeid) => {
       if (nodeid < 3) entry = conf.sections('nodelist')[0]?.entries.splice(2, 1)[0] as ConfSection
     },
   })
   ;[first, second] = await Promise.all([start(1), start(2)])
+})
+
+test('the voters of a new group are the nodes that corosync.conf lists', async () => {
   await first.add('two')
 
   equal((await second.status()).voters, [1, 2])

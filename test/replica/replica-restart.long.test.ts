@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'
 import { is } from 'uvu/assert'
-import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs, sharedCluster } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica, Writer } from '../support/replicas.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 
@@ -47,8 +47,8 @@ async function assertNothingLost(): Promise<void> {
   for (const writer of writers) await writer.assertKept(replica(1))
 }
 
-test('three replicas form a group, each with a disk', async () => {
-  cluster = await sharedCluster(shortTokenMs)
+test.before(async () => {
+  cluster = await sharedCluster(longTokenMs)
   for (const nodeid of [1, 2, 3]) start(nodeid)
   await allUpToDate(replicas)
 })

@@ -10,7 +10,7 @@ import { instantMs } from '@quorate/testkit/internal/nemesis'
 import { equal, is, ok } from 'uvu/assert'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../packages/core/seeded-faults/faulty-copy.ts'
-import { clusterTest } from '../support/cluster-test.ts'
+import { clusterTest, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, type StartOptions, startReplica } from '../support/replicas.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
@@ -147,8 +147,8 @@ async function assertNothingLost(submitted: readonly Submitted[]): Promise<void>
   }
 }
 
-test('three replicas form a group', async () => {
-  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: 400 })
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: shortTokenMs })
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${pausedTokenMs}`])
   await startAll({})
 })

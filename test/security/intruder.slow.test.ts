@@ -60,7 +60,7 @@ async function assertWorking(): Promise<void> {
   equal(crashes, [])
 }
 
-test('an intruder joins three nodes that run commands as a single user only', async () => {
+test.before(async () => {
   chmodSync(folder, 0o777)
   cluster = await sharedCluster(longTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
@@ -88,7 +88,9 @@ test('an intruder joins three nodes that run commands as a single user only', as
   const acceptsCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
   await client.put('permitted', { command: 'true' })
   await waitUntil(() => acceptsCommands())
+})
 
+test('the nodes keep working after an intruder has joined', async () => {
   await assertWorking()
 })
 

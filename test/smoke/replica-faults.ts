@@ -61,11 +61,13 @@ async function assertConverged(value: number): Promise<void> {
   for (const { nodeid } of replicas) is(await read(nodeid), value)
 }
 
-test('three replicas form a group, and each reads what the others commit', async () => {
+test.before(async () => {
   cluster = await sharedCluster(shortTokenMs)
   replicas = [1, 2, 3].map((nodeid) => startReplica(cluster, nodeid))
   await allUpToDate(replicas)
+})
 
+test('each replica reads what the others commit', async () => {
   for (const { nodeid } of replicas) {
     const value = await writeConfirmed(nodeid)
     for (const other of replicas) is(await read(other.nodeid), value)

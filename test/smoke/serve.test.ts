@@ -104,12 +104,15 @@ async function waitForGrant(nodeid: number): Promise<HttpResponse['body']> {
   })
 }
 
-test('three nodes serve only clients with a known token', async () => {
+test.before(async () => {
   cluster = await sharedCluster(shortTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
   for (const { id } of cluster.nodes) start(id)
   await waitUntilReady(1, 2, 3)
+})
+
+test('three nodes serve only clients with a known token', async () => {
   is((await send(1, 'POST', '/queries/locks/list')).status, 401)
 
   const create = ['token', 'create', 'ann', '--role', 'operator', '--url', `unix:${operatorSocket(2)}`]

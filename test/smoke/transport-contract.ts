@@ -6,30 +6,35 @@ import type { CorosyncCluster } from '@quorate/testkit'
 import { clusterTest, longTokenMs, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { corosyncSubject } from '../support/corosync-subject.ts'
 
-const test = clusterTest('transport contract on corosync')
+type Subject = ReturnType<typeof corosyncSubject>
+type Cases = ReturnType<typeof transportContract>
 
-let cluster: CorosyncCluster
+function runSuite(title: string, tokenMs: number, selectCases: (subject: Subject) => Cases): void {
+  const test = clusterTest(`transport contract on corosync, ${title}`)
+  let cluster: CorosyncCluster
 
-test('the cluster starts', async () => {
-  cluster = await sharedCluster(longTokenMs)
-})
+  // One test fills the queue. With a small queue, that takes fewer messages and less time.
+  const subject = corosyncSubject(() => cluster, { queueBytesMax: 1024 * 1024 })
 
-// One test fills the queue. With a small queue, that takes fewer messages and less time.
-const subject = corosyncSubject(() => cluster, { queueBytesMax: 1024 * 1024 })
-const inOneRing = transportContract({ ...subject, abilities: ['kill'] })
+  test.before(async () => {
+    cluster = await sharedCluster(tokenMs)
+  })
+  test.after(() => subject.close())
 
-// test/corosync/longest-message.long.test.ts runs the case that is left out here.
-for (const { name, run } of inOneRing) {
-  if (!name.startsWith('the longest')) test(name, run)
+  for (const { name, run } of selectCases(subject)) test(name, run)
+  test.run()
 }
 
-test('the cluster restarts with a short token timeout', async () => {
-  await sharedCluster(shortTokenMs)
+function listCasesInOneRing(subject: Subject): Cases {
+  return transportContract({ ...subject, abilities: ['kill'] })
+}
+
+// test/corosync/longest-message.long.test.ts runs the case that is left out here.
+runSuite('in one ring', longTokenMs, (subject) =>
+  listCasesInOneRing(subject).filter(({ name }) => !name.startsWith('the longest')),
+)
+
+runSuite('while the ring breaks', shortTokenMs, (subject) => {
+  const inOneRing = new Set(listCasesInOneRing(subject).map(({ name }) => name))
+  return transportContract(subject).filter(({ name }) => !inOneRing.has(name))
 })
-
-const names = new Set(inOneRing.map(({ name }) => name))
-for (const { name, run } of transportContract(subject)) if (!names.has(name)) test(name, run)
-
-test.after(() => subject.close())
-
-test.run()
