@@ -46,7 +46,7 @@ export class LockWorkload implements Workload {
     'value-setter': withSession((session, context) => this.#setValue(session, context)),
     'lock-operator': {
       role: 'operator',
-      act: cycleThrough(openClient, [queryHeldLock, endSession, unpause]),
+      act: cycleThrough(openClient, [queryHeldLock, forceReleaseByToken, endSession, unpause]),
     },
     'lock-taker': {
       role: 'operator',
@@ -264,6 +264,27 @@ async function queryHeldLock(locks: LockClient, { client, random }: CallerContex
   await lock.release()
   if (session.signal.aborted) return
   assert.ok(!(await locks.validate(name, lock.token)), 'A released token is valid')
+}
+
+/** The token of an earlier holder must release nothing, and that of the current holder must release it. */
+async function forceReleaseByToken(locks: LockClient, { random }: CallerContext): Promise<void> {
+  const name = `own/${random.bits32()}`
+  await using session = await locks.openSession()
+  const earlier = await session.acquire(name)
+  await earlier.release()
+  const lock = await session.acquire(name)
+
+  const byOldToken = await locks
+    .forceRelease(name, { token: earlier.token })
+    .catch(ignoreErrors('not-holder', 'no-lock'))
+  assert.equal(byOldToken, null, 'An outdated token has released a lock')
+
+  // A forced release ends the lease, so its expiry must be read first.
+  const expiresAtNs = lock.expiresAtNs()
+  const released = await locks.forceRelease(name, { token: lock.token }).catch(ignoreErrors('no-lock'))
+  const mayHaveExpired = process.hrtime.bigint() >= expiresAtNs
+  assert.ok(released === 1 || mayHaveExpired, "The holder's token has not released its lock")
+  assert.ok(!(await locks.validate(name, lock.token)), 'A token is valid after a forced release')
 }
 
 async function endSession(locks: LockClient, { client, random }: CallerContext): Promise<void> {

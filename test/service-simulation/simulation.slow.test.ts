@@ -17,6 +17,13 @@ test('the workloads exercise every operation that operations.ts does not exempt'
     neverRan?.filter((name) => name.startsWith('/')),
     [],
   )
+
+  // These commands have no operation of the same name.
+  const indirect = ['locks/forceReleaseByToken', 'store/grant', 'store/keepAlive', 'store/revoke']
+  equal(
+    indirect.filter((name) => neverRan?.includes(`command ${name}`)),
+    [],
+  )
 })
 
 // Sessions have random ids, which decide the order of their rows and timers.

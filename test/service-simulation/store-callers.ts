@@ -1,5 +1,5 @@
 // The workload for `StoreClient`. It checks that keys are linearizable, that transactions are atomic, that
-// TTLs are honoured, and that watches stay correct across compactions.
+// TTLs and leases are honoured, and that watches stay correct across compactions.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -15,6 +15,7 @@ import type {
   SimulatedReplica,
   Workload,
 } from './service.ts'
+import { expiringPrefix, expiryToleranceMs, holdLease, ttlMs } from './store-leases.ts'
 import { Registers } from './store-registers.ts'
 
 type StoreState = StateOf<Simulated['machine']>['store']
@@ -23,10 +24,6 @@ interface StoreWorkloadOptions {
   /** Whether a caller compacts the history. Without compaction, no watch may ever start over. */
   readonly compacts: boolean
 }
-
-const expiringPrefix = 't/'
-const ttlMs = 3_000
-const expiryToleranceMs = 10
 
 const settleTimeoutMs = 120_000
 const pollIntervalMs = 2_000
@@ -47,6 +44,7 @@ export class StoreWorkload implements Workload {
       'key-reader': { act: cycleThrough(openClient, [read]) },
       // These actions use new keys each time, which late copies of earlier calls cannot touch.
       'key-owner': { act: cycleThrough(openClient, [renewExpiringKey, writeTransaction]) },
+      'lease-owner': { act: cycleThrough(openClient, [holdLease]) },
       'key-watcher-1': { act: (context) => this.#watch(context) },
       'key-watcher-2': { act: (context) => this.#watch(context) },
     }
