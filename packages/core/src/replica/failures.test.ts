@@ -366,12 +366,13 @@ const machine = defineMachine({
     fail() {
       throw new Error('a bug')
     },
+    startCron: (_state, cron: string, { schedule }) => schedule('nightly', { cron }, 'fail'),
   },
   reducers: {
     add: (state, by: number) => (state.value += by),
     gamble: (state) => (state.value = Math.random()),
     failLater: (_state, key: string, { schedule }) => schedule(key, { afterMs: 0 }, 'fail'),
-    failByCron: (_state, cron: string, { schedule }) => schedule('nightly', { cron }, 'fail'),
+    failByCron: (_state, cron: string, { schedule }) => schedule('start', { afterMs: 0 }, 'startCron', cron),
   },
   onMembership(state, { left }) {
     state.value += 100
@@ -429,7 +430,7 @@ test('each replica reports errors from timers and onMembership, and continues', 
   await first.close()
 })
 
-test('if a cron expression is invalid, the warning names the timer and the expression', async () => {
+test('if a timer schedules an invalid cron expression, the warning names the timer and the expression', async () => {
   const network = new MemoryNetwork({ nodes: [1] })
   const replica = await openReplica({ machine, group: 'alarm', transport: network.node(1), voters: [1] })
   const warned = replica.once('warning')

@@ -1,8 +1,9 @@
 // Due times of jobs, including across changes to the clocks or the schedule.
 
 import type { JobSpec } from '@quorate/client'
+import { protocolVersions } from '@quorate/core/internal'
 import { suite } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
+import { equal, is, ok, throws } from 'uvu/assert'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('schedules')
@@ -32,6 +33,48 @@ test('when Berlin sets its clocks forward, a job due in the skipped hour runs ri
   const spec = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' }
   // 01:00 UTC is 03:00 in Berlin, the first minute of summer time.
   equal(dueTimes(spec, '2026-03-28T00:00:00Z', '3d'), ['01:30', '03-29 01:00', '03-30 00:30'])
+})
+
+test('when Nuuk skips the last hour of a day, a job due in that hour runs at midnight', () => {
+  const spec = { cron: '30 23 * * *', timeZone: 'America/Nuuk' }
+  equal(dueTimes(spec, '2026-03-28T00:00:00Z', '3d'), ['01:30', '03-29 01:00', '03-30 00:30'])
+})
+
+/** Returns a group that stored a job under protocol version 3, and has switched to the latest version since. */
+function storeBeforeUpgrade(spec: JobSpec): Jobs {
+  const { highest } = protocolVersions
+  Object.assign(protocolVersions, { highest: 3 })
+
+  let jobs: Jobs
+  try {
+    jobs = new Jobs()
+    jobs.put('a', spec)
+  } finally {
+    Object.assign(protocolVersions, { highest })
+  }
+
+  jobs.stage.setMembers([1, 2, 3])
+  return jobs
+}
+
+test('a stored job with a misleading time zone survives a pause, an outage and a change, but no new job gets one', () => {
+  const spec = { cron: '0 9 * * *', timeZone: 'BST', overlap: 'allow', missedFor: '30d' } as const
+  const jobs = storeBeforeUpgrade(spec)
+  throws(() => jobs.put('b', spec), /Bangladesh/)
+
+  jobs.pause('a')
+  jobs.pass('2d')
+  jobs.pause('a', false)
+  jobs.pass('1d')
+  is(jobs.history('a').at(-1), '01-03 03:00 waiting')
+
+  jobs.outage('10d')
+  jobs.pass('1d')
+  is(jobs.history('a').at(-1), '01-14 03:00 waiting')
+
+  jobs.put('a', { ...spec, cron: '0 10 * * *' })
+  jobs.pass('1d')
+  is(jobs.history('a').at(-1), '01-15 04:00 waiting')
 })
 
 test('when Berlin sets its clocks back, a job due in the repeated hour runs only once', () => {

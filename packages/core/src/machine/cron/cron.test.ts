@@ -50,11 +50,12 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Number of searches for the next times of cron timers. */
   searches = 0
 
-  readonly #protocol: number | undefined
+  /** The protocol version of the next VIEW entry. */
+  protocol: number
 
-  constructor(protocol?: number) {
+  constructor(protocol = protocolVersions.highest) {
     super(machine)
-    this.#protocol = protocol
+    this.protocol = protocol
     this.setClock(0)
   }
 
@@ -70,7 +71,7 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   /** Sets the node's clock ahead of cluster time, and tells the group with a VIEW entry. */
   setClock(aheadMs: number): void {
     this.#clocks = [{ nodeid: 1, aheadMs }]
-    const protocol = this.#protocol ?? protocolVersions.highest
+    const { protocol } = this
     this.apply(view({ participants: [process(1)], timeMs: this.#nowMs, clocks: this.#clocks, protocol }))
     this.#search()
   }
@@ -490,8 +491,10 @@ test('an abbreviation is not a valid time zone, but a timer that has one keeps i
   }
   assert.ok(isCron('0 9 * * *', 'BST'), 'a log whose reducer has called isCron must replay alike')
 
-  const group = new Group()
+  const group = new Group(3)
   group.submit('every', { cron: '0 9 * * *', timeZone: 'BST' })
+  group.protocol = 4
+  group.setClock(0)
   group.pass(2 * dayMs)
   assert.equal(group.runs, ['03-29T03:00', '03-30T03:00'])
 })

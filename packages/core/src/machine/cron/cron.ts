@@ -2,11 +2,13 @@
 //
 // Nodes may have different versions of the time zone rules, so replicas would diverge if each computed the
 // next firing time itself. Instead, one replica searches for the next few times (see replica/cron/search.ts)
-// and submits them in a `$cron` command, and all replicas fire at those times.
+// and submits them in a `$cron` command, and all replicas fire at those times. zone-rules.ts explains what
+// happens when the next search has other rules.
 
 import { badOption, messageOf } from '../../errors.ts'
 import type { CronTimer } from '../state/timers.ts'
 import { type CronTimesOptions, findSearchProblem, timesOfCron } from './expression.ts'
+import { applyZoneResult, searchInZone, type ZoneRecord, type ZoneResult } from './zone-rules.ts'
 
 /** The policy for times at which the group could not run the timer. See `CronWhen.missed`. */
 export type MissedRuns = 'skip' | 'once' | 'all'
@@ -30,6 +32,15 @@ export interface CronSchedule {
    * The timer only fires for times after this one, even if the clock is set back. `-Infinity` means no limit.
    */
   readonly notBeforeMs: number
+
+  /** Absent in UTC, before the first search, and before protocol version 4. */
+  readonly zone?: ZoneRecord
+}
+
+/** A timer whose times must be searched. */
+export interface CronRequest extends CronTimer {
+  /** The version of the searching node's time zone rules. Absent if the group does not record those yet. */
+  readonly zoneRules?: string
 }
 
 /** The result of a search for one timer. */
@@ -40,8 +51,10 @@ export interface CronTimes {
   /** The value of `CronSchedule.searchedMs` from which the search started. */
   readonly searchedMs: number
 
-  /** The times found after `searchedMs`. Empty if there are none. */
+  /** The times found after `searchedMs`, unless they replace the known ones. Empty if there are none. */
   readonly times: readonly number[]
+
+  readonly zone?: ZoneResult
 }
 
 interface Firing {
@@ -82,6 +95,15 @@ export function newCron(
   const notBeforeMs = isHardLimit ? afterMs : Number.NEGATIVE_INFINITY
 
   return { ...options, times: [], lastMs: afterMs, searchedMs: afterMs, notBeforeMs }
+}
+
+/** Returns the schedule with the times that a search found, or `null` if the result is outdated. */
+export function addTimes(cron: CronSchedule, { searchedMs, times, zone }: CronTimes): CronSchedule | null {
+  if (cron.searchedMs !== searchedMs) return null
+  if (zone !== undefined) return applyZoneResult(cron, times, zone)
+
+  // If the search found nothing, the expression has no later times and needs no further search.
+  return { ...cron, times: [...cron.times, ...times], searchedMs: times.at(-1) ?? Number.POSITIVE_INFINITY }
 }
 
 /** Decides whether a timer that is due runs or is skipped, and computes its next schedule. */
@@ -131,15 +153,18 @@ export function restartCron(cron: CronSchedule, beforeMs: number, nowMs: number)
  *
  * @throws {Error} if the expression or the time zone is invalid, or the timer has no future time
  */
-export function searchCron({ key, sequence, cron }: CronTimer): CronTimes {
+export function searchCron({ key, sequence, cron, zoneRules }: CronRequest): CronTimes {
   const { expression, timeZone, searchedMs } = cron
 
-  const times = nextCronTimes(expression, { timeZone, after: searchedMs, max: timesPerSearch })
-  if (times.length === 0 && cron.times.length === 0) {
+  const result =
+    zoneRules === undefined || timeZone === 'UTC'
+      ? { times: timesOfCron(expression, { timeZone, after: searchedMs, max: timesPerSearch }) }
+      : searchInZone(cron, zoneRules, timesPerSearch)
+  if (result.times.length === 0 && cron.times.length === 0) {
     throw new Error(`The cron expression '${expression}' has no time in the future`)
   }
 
-  return { key, sequence, searchedMs, times }
+  return { key, sequence, searchedMs, ...result }
 }
 
 /**
@@ -161,7 +186,7 @@ export function nextCronTimes(expression: string, options: CronTimesOptions = {}
 }
 
 /**
- * Returns whether a cron expression is valid and has a future time. `schedule` does not check that.
+ * Returns whether a cron expression is valid and has a future time in a time zone that this node knows.
  *
  * Unlike `cronProblem`, it accepts an ambiguous time zone such as `BST`. A reducer that has called it must get
  * the same result when its log is replayed.

@@ -1,6 +1,7 @@
 // Recognizes schedules that were written for other schedulers: AWS, Quartz, Spring, Jenkins and systemd. Some
 // of them would be valid here too, but would fire at different times. We therefore reject any expression that
-// has two plausible meanings, and suggest a translation in the error message.
+// has two plausible meanings, and suggest a translation in the error message. Commands fail on these
+// problems (syntax.ts), so a change to which expressions have one needs a new protocol version.
 //
 // In our own dialect, an expression has five, six or seven whitespace-separated parts:
 //

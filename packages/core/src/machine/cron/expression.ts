@@ -3,6 +3,7 @@
 
 import { Cron, type CronOptions } from 'croner'
 import { findDialectProblem } from './dialects.ts'
+import { addRunsAtMidnight, fixedTimeRule } from './local-time.ts'
 
 export interface CronTimesOptions {
   /** A name such as `Europe/Berlin`. Default: UTC. */
@@ -47,9 +48,11 @@ export function timesOfCron(
 
   try {
     const cron = parseCron(expression, timeZone)
-    if (timeZone !== 'UTC' && isAlwaysSkippedByDst(expression, timeZone)) return []
+    const findTimes = () => cron.nextRuns(max, new Date(after)).map((time) => time.getTime())
+    if (timeZone === 'UTC') return findTimes()
 
-    return cron.nextRuns(max, new Date(after)).map((time) => time.getTime())
+    const times = isAlwaysSkippedByDst(expression, timeZone) ? [] : findTimes()
+    return addRunsAtMidnight(times, expression, { timeZone, afterMs: Number(after), max })
   } catch (error) {
     const problem = explainCronerError(expression, timeZone, error as Error)
     throw new Error(`The cron expression '${expression}' ${problem}`)
@@ -98,9 +101,8 @@ function parseCron(expression: string, timeZone: string): Cron {
   return new Cron(expression, { ...timeZoneOptions(timeZone), mode: '5-part' })
 }
 
-/** With these options, `0 2,14 * * *` fires twice a day even when the clocks change, as in Unix cron. */
 function timeZoneOptions(timeZone: string): CronOptions {
-  return { timezone: timeZone, fixedTimeRule: 'no-wildcard' }
+  return { timezone: timeZone, fixedTimeRule }
 }
 
 /**

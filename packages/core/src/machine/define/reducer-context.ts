@@ -129,6 +129,8 @@ export interface Context<
    * `null`. A timer that a user has caused is postponed while it would exceed the users' share, unless it is
    * a lease.
    *
+   * @throws {QuorateError} `BadOption` if `when` has no time. In a command, also if the timer would ignore one
+   * of its options, or if its cron expression or time zone is invalid
    * @throws {Rejection} `too-many-timers` if called from a command while `timersMax` is reached
    */
   schedule(...timer: Scheduled<Timers>): void
@@ -198,9 +200,13 @@ export type When =
    * it first.
    */
   | { readonly ttlMs: number }
-  /** A time of day, as a Date or in milliseconds since 1970. */
-  | { readonly at: Date | number }
+  /** A time of day. */
+  | { readonly at: PointInTime }
   | CronWhen
+
+/** A Date, milliseconds since 1970, or a `Temporal.Instant`, for which you need no types of Temporal. */
+export type PointInTime =
+  Date | number | { readonly [Symbol.toStringTag]: 'Temporal.Instant'; readonly epochMilliseconds: number }
 
 /** Fires the timer at each time of a cron expression, until the timer is cancelled. */
 export interface CronWhen {
@@ -228,7 +234,7 @@ export interface CronWhen {
    * The timer fires only for times after this date. The date may be in the past (see `missed`). By default, a
    * timer that already has this expression, time zone and policy keeps its place, and any other starts now.
    */
-  readonly after?: Date | number
+  readonly after?: PointInTime
 }
 
 /** The timers of an unknown machine, with any names and inputs. */

@@ -30,6 +30,11 @@ const nodesMax = 1_000
 /** The latest time that a `Date` can represent. */
 const dateMsMax = 8.64e15
 
+/** No time zone is a day away from UTC. */
+const offsetMsMax = 86_400_000
+
+const zoneRulesLengthMax = 32
+
 const reducers = {
   /** A process offers to perform effects, which also renews its lease. */
   $offer(_state: unknown, offer: Offer, { effects, origin, now }: EntryContext) {
@@ -78,8 +83,9 @@ const reducers = {
   },
 
   /** A replica supplies the upcoming times that it has computed for cron timers. */
-  $cron(_state: unknown, results: readonly CronTimes[], { timers }: EntryContext) {
-    for (const result of results) {
+  $cron(_state: unknown, results: readonly CronTimes[], { timers, rules }: EntryContext) {
+    for (const { zone, ...plainResult } of results) {
+      const result = rules.cronFollowsZoneRules && zone !== undefined ? { ...plainResult, zone } : plainResult
       checkCronTimes(result)
       timers.addCronTimes(result)
     }
@@ -114,9 +120,17 @@ function checkJson(text: string): void {
   }
 }
 
-function checkCronTimes({ searchedMs, times }: CronTimes): void {
+function checkCronTimes({ searchedMs, times, zone }: CronTimes): void {
+  const afterMs = zone?.replaces?.lastMs ?? searchedMs
   check(Array.isArray(times) && times.length <= timesPerSearch)
-  check(times.every((time) => typeof time === 'number' && time > searchedMs && time <= dateMsMax))
+  check(times.every((time) => typeof time === 'number' && time > afterMs && time <= dateMsMax))
+  if (zone === undefined) return
+
+  const { rules, offsetsMs, replaces } = zone
+  check(typeof rules === 'string' && rules.length <= zoneRulesLengthMax)
+  check(times.length > 0 && Array.isArray(offsetsMs) && offsetsMs.length === times.length)
+  check(offsetsMs.every((offsetMs) => isInRange(offsetMs, -offsetMsMax, offsetMsMax)))
+  check(replaces === null || (Number.isFinite(replaces.lastMs) && Number.isFinite(replaces.fromMs)))
 }
 
 function isOutcome(outcome: EffectOutcome): boolean {

@@ -42,6 +42,15 @@ export interface EntryRules {
 
   /** The guard has the traps whose `since` is at most this protocol version (built-ins.ts). */
   readonly trapsVersion: number
+
+  /** Whether a command fails if its timer would not do what it asks for (schedule-check.ts). */
+  readonly checksSchedules: boolean
+
+  /** Whether `ctx.schedule` takes a `Temporal.Instant` in place of a Date (when.ts). */
+  readonly schedulesTakeInstants: boolean
+
+  /** Whether a cron timer records which rules of its time zone its times follow (cron/zone-rules.ts). */
+  readonly cronFollowsZoneRules: boolean
 }
 
 const prerelease: EntryRules = {
@@ -57,6 +66,9 @@ const prerelease: EntryRules = {
   stateIsTree: false,
   substitutesTemporal: false,
   trapsVersion: 1,
+  checksSchedules: false,
+  schedulesTakeInstants: false,
+  cronFollowsZoneRules: false,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -74,6 +86,9 @@ const protocol4: EntryRules = {
   stateIsTree: true,
   substitutesTemporal: true,
   trapsVersion: 4,
+  checksSchedules: true,
+  schedulesTakeInstants: true,
+  cronFollowsZoneRules: true,
 }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */

@@ -5,16 +5,18 @@ import { inspect } from 'node:util'
 import { badOption } from '../../errors.ts'
 import { isDate } from '../../realms.ts'
 import { newCron } from '../cron/cron.ts'
-import type { Context, CronWhen, When } from '../define/reducer-context.ts'
+import { inheritZoneRecord } from '../cron/zone-rules.ts'
+import type { Context, CronWhen, PointInTime, When } from '../define/reducer-context.ts'
 import type { Timer } from '../state/timers.ts'
+import type { EntryRules } from './entry-rules.ts'
 
-type Timing = Pick<Timer, 'atMs' | 'isTimeOfDay' | 'ttlMs' | 'cron'>
+export type Timing = Pick<Timer, 'atMs' | 'isTimeOfDay' | 'ttlMs' | 'cron'>
 
 /** The fields that tell the forms of `When` apart. */
 interface WhenFields {
   readonly afterMs?: number
   readonly ttlMs?: number
-  readonly at?: Date | number
+  readonly at?: PointInTime
   readonly cron?: string
 }
 
@@ -28,15 +30,15 @@ interface WhenFields {
 export function resolveWhen(
   key: string,
   when: When,
-  { now, timeOfDay }: Pick<Context, 'now' | 'timeOfDay'>,
+  { now, timeOfDay, rules }: Pick<Context, 'now' | 'timeOfDay'> & { readonly rules: EntryRules },
   stalledMs: number,
 ): Timing {
   const { afterMs, ttlMs, at, cron }: WhenFields = when ?? {}
-  if (typeof cron === 'string') return resolveCron(key, when as CronWhen, timeOfDay)
+  if (typeof cron === 'string') return resolveCron(key, when as CronWhen, timeOfDay, rules)
   if (ttlMs !== undefined) return resolveLease(key, ttlMs, now - stalledMs)
 
   const isTimeOfDay = afterMs === undefined
-  const atMs = isTimeOfDay ? toMs(at) : now + toMs(afterMs)
+  const atMs = isTimeOfDay ? pointToMs(at, rules) : now + toMs(afterMs)
   if (!Number.isFinite(atMs)) {
     badOption(
       `schedule('${key}', ${inspect(when)}, …): pass { afterMs: 1000 }, { at: date } or { cron: '0 2 * * *' }`,
@@ -56,11 +58,19 @@ export function repeatsCron(existing: Timer, when: When, { cron }: Timing): bool
   return cron.expression === expression && cron.timeZone === timeZone && cron.missed === missed
 }
 
-function resolveCron(key: string, when: CronWhen, timeOfDay: number): Timing {
+/** Returns the timing for a timer that replaces `existing`. */
+export function inheritTiming(timing: Timing, existing: Timer | undefined): Timing {
+  if (timing.cron === null || !existing?.cron) return timing
+  return { ...timing, cron: inheritZoneRecord(timing.cron, existing.cron) }
+}
+
+function resolveCron(key: string, when: CronWhen, timeOfDay: number, rules: EntryRules): Timing {
   const { cron: expression, timeZone = 'UTC', missed = 'once', after = timeOfDay } = when
-  const fromMs = toMs(after)
+  const fromMs = pointToMs(after, rules)
   if (!Number.isFinite(fromMs)) {
-    badOption(`schedule('${key}', …): after must be a Date or milliseconds (got ${inspect(after)})`)
+    badOption(
+      `schedule('${key}', …): after must be a Date, an Instant or milliseconds (got ${inspect(after)})`,
+    )
   }
 
   // The timer cannot fire until a replica has computed the expression's next times and submitted them.
@@ -73,6 +83,12 @@ function resolveLease(key: string, ttlMs: number, leaseTimeMs: number): Timing {
     badOption(`schedule('${key}', …): ttlMs must be a number of at least 0 (got ${inspect(ttlMs)})`)
   }
   return { atMs: leaseTimeMs + ttlMs, isTimeOfDay: false, ttlMs, cron: null }
+}
+
+/** Recognizes an Instant by its tag, because it may come from a polyfill or from another realm. */
+function pointToMs(time: unknown, { schedulesTakeInstants }: EntryRules): number {
+  const { [Symbol.toStringTag]: tag, epochMilliseconds } = Object(time)
+  return toMs(schedulesTakeInstants && tag === 'Temporal.Instant' ? epochMilliseconds : time)
 }
 
 /** Converts a number or Date, and returns NaN otherwise. `Number` alone would accept `null` and `''` as 0. */

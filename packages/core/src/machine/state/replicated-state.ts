@@ -20,6 +20,8 @@ import { type GroupId, sameGroup } from '../../model/group.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import { type TimeOfDay, timeOfDayAfter } from '../../model/time-of-day.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
+import type { CronRequest } from '../cron/cron.ts'
+import { localZoneRules } from '../cron/zone-rules.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import type { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { encode } from '../data/encode.ts'
@@ -52,7 +54,7 @@ import { upgradeHoldKey } from './metadata.ts'
 import { type Migration, migrate } from './migration.ts'
 import { skipRevisions } from './revisions.ts'
 import type { GroupMember } from './sessions.ts'
-import type { CronTimer, Timers } from './timers.ts'
+import type { Timers } from './timers.ts'
 
 /** The results of an entry, besides the new state. */
 export interface Applied {
@@ -209,9 +211,12 @@ export class ReplicatedState<State = unknown> {
     return this.#readableGroup.metadata.encoded
   }
 
-  /** Returns up to `limit` cron timers for which further times must be found. */
-  cronSearches(limit: number): readonly CronTimer[] {
-    return this.timers.cronSearches(limit)
+  /** Returns up to `limit` cron timers for which a node with these time zone rules should search times. */
+  cronSearches(limit: number, zoneRules: string = localZoneRules): readonly CronRequest[] {
+    const { id, versions, timers } = this.#readableGroup
+    if (!findEntryRules(id, versions).cronFollowsZoneRules) return timers.cronSearches(limit)
+
+    return timers.cronSearches(limit, zoneRules).map((timer) => ({ ...timer, zoneRules }))
   }
 
   /** The versions that the group has agreed on; 0 before the first VIEW entry. */

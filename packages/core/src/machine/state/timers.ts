@@ -15,7 +15,8 @@
 // A timer whose function exceeds a limit is postponed (R10.11). It then waits for a retry in a separate
 // queue, where it cannot delay other timers.
 
-import { type CronSchedule, type CronTimes, isSearchDue, restartCron } from '../cron/cron.ts'
+import { addTimes, type CronSchedule, type CronTimes, isSearchDue, restartCron } from '../cron/cron.ts'
+import { findZoneRules } from '../cron/zone-rules.ts'
 import { Journal } from '../data/journal.ts'
 import { BTree } from '../data/sorted-tree.ts'
 import { CommandBatch, type CommandSource } from '../run/commands.ts'
@@ -98,6 +99,9 @@ export class Timers {
    * times and submits them (see ../cron/cron.ts).
    */
   readonly #cronSearchKeys = new Set<string>()
+
+  /** Keys of the other cron timers outside of UTC, by the version of the rules that their times follow. */
+  readonly #cronKeysByRules = new Map<string, Set<string>>()
 
   constructor(timers: readonly Timer[] = [], scheduled = 0, stalledMs = 0) {
     for (const timer of timers) this.#setUnjournaled(timer.key, timer)
@@ -193,12 +197,22 @@ export class Timers {
     return this.dueMsOf(timer) + (timer.isTimeOfDay ? 0 : offsetMs)
   }
 
-  /** Returns up to `limit` cron timers for which further times must be found. */
-  cronSearches(limit: number): readonly CronTimer[] {
+  /**
+   * Returns up to `limit` cron timers for which further times must be found, followed by those whose times
+   * follow older rules than `zoneRules`.
+   */
+  cronSearches(limit: number, zoneRules = ''): readonly CronTimer[] {
     const timers: CronTimer[] = []
-    for (const key of this.#cronSearchKeys) {
-      if (timers.length === limit) break
-      timers.push(this.#byKey.get(key) as CronTimer)
+    const add = (keys: ReadonlySet<string>): void => {
+      for (const key of keys) {
+        if (timers.length === limit) return
+        timers.push(this.#byKey.get(key) as CronTimer)
+      }
+    }
+
+    add(this.#cronSearchKeys)
+    for (const [rules, keys] of this.#cronKeysByRules) {
+      if (rules < zoneRules) add(keys)
     }
     return timers
   }
@@ -221,6 +235,7 @@ export class Timers {
     }
     copy.#leasesByWatchStart = this.#leasesByWatchStart.clone()
     for (const key of this.#cronSearchKeys) copy.#cronSearchKeys.add(key)
+    for (const [rules, keys] of this.#cronKeysByRules) copy.#cronKeysByRules.set(rules, new Set(keys))
 
     return copy
   }
@@ -272,19 +287,12 @@ export class Timers {
    * Adds the times that a replica's search found. An outdated result is ignored, for example if another
    * replica has already submitted the same times.
    */
-  addCronTimes({ key, sequence, searchedMs, times }: CronTimes): void {
-    const timer = this.#byKey.get(key)
-    if (timer?.cron?.searchedMs !== searchedMs || timer.sequence !== sequence) return
+  addCronTimes(result: CronTimes): void {
+    const timer = this.#byKey.get(result.key)
+    if (!timer?.cron || timer.sequence !== result.sequence) return
 
-    const knownTimes = [...timer.cron.times, ...times]
-    if (knownTimes.length === 0) {
-      this.#set(key, undefined)
-      return
-    }
-
-    // If the search found nothing, the expression has no later times and needs no further search.
-    const searchedUntilMs = times.at(-1) ?? Number.POSITIVE_INFINITY
-    this.#set(key, withCron(timer, { ...timer.cron, times: knownTimes, searchedMs: searchedUntilMs }))
+    const cron = addTimes(timer.cron, result)
+    if (cron !== null) this.#set(timer.key, cron.times.length === 0 ? undefined : withCron(timer, cron))
   }
 
   /** Restarts the search for every cron timer after the time of day was set back. */
@@ -354,11 +362,16 @@ export class Timers {
       if (isLease(timer)) this.#leasesByWatchStart.set(timer, undefined)
     }
 
-    if (timer?.cron && isSearchDue(timer.cron)) {
-      this.#cronSearchKeys.add(key)
-    } else {
-      this.#cronSearchKeys.delete(key)
-    }
+    if (previous?.cron) this.#cronKeysOf(previous.cron)?.delete(key)
+    if (timer?.cron) this.#cronKeysOf(timer.cron)?.add(key)
+  }
+
+  /** Returns the set through which searches find a timer with this schedule, or `null` if it needs none. */
+  #cronKeysOf(cron: CronSchedule): Set<string> | null {
+    if (isSearchDue(cron)) return this.#cronSearchKeys
+
+    const rules = findZoneRules(cron)
+    return rules === null ? null : this.#cronKeysByRules.getOrInsertComputed(rules, () => new Set())
   }
 
   #queueOf(timer: Timer): TimerQueue {

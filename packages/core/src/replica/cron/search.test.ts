@@ -116,6 +116,19 @@ test('the second member waits as long as the first one makes progress', () => {
   not(waits.has(before as () => void))
 })
 
+test('a member with newer time zone rules gets its turn, although the first one keeps searching for others', () => {
+  const missing = [timer('outdated', 'Europe/Berlin')]
+  const { member, waits } = secondMember(missing)
+  member.update()
+  const before = [...waits]
+
+  missing.unshift(timer('frequent', 'UTC'))
+  member.update()
+
+  is(waits.size, 1)
+  is([...waits][0], before[0])
+})
+
 test('a restarted replica does not cancel a timer before it has a quorum, because another node may know the time zone', async () => {
   const machine = defineMachine({
     name: 'nightly',

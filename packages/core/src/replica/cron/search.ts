@@ -4,7 +4,7 @@
 // Normally, only the first member searches. The others act as fallbacks: each waits one turn for every member
 // ahead of it, and then searches only if the times are still missing.
 
-import { type CronTimes, searchCron } from '../../machine/cron/cron.ts'
+import { type CronRequest, type CronTimes, searchCron } from '../../machine/cron/cron.ts'
 import { isKnownTimeZone } from '../../machine/cron/expression.ts'
 import type { CronTimer } from '../../machine/state/timers.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
@@ -12,8 +12,8 @@ import type { CancelTimer, Clock } from '../../ports/clock.ts'
 interface CronSearchOptions {
   readonly clock: Clock
 
-  /** Returns up to `max` timers whose next times are needed. */
-  timersToSearch(max: number): readonly CronTimer[]
+  /** Returns up to `max` timers whose next times are needed, or follow older time zone rules than ours. */
+  timersToSearch(max: number): readonly CronRequest[]
 
   /** Returns the number of members whose turn comes before ours. */
   rank(): number
@@ -52,11 +52,14 @@ export class CronSearch {
   update(): void {
     if (this.#isClosed || this.#isSubmitting) return
 
-    // Keep waiting for our turn as long as the same timer is first in line. If it is not, another member has
-    // probably submitted times, and the wait starts again.
-    const [firstTimer] = this.#options.timersToSearch(1)
-    if (this.#scheduled !== null && this.#scheduled.firstKey === firstTimer?.key) return
+    // Keep waiting for our turn as long as the timer that was first is still in line. If it is not, another
+    // member has probably submitted times, and the wait starts again. It need not be first any more, because
+    // a timer that only our newer rules concern comes after all others.
+    const waitingKey = this.#scheduled?.firstKey
+    const timers = this.#options.timersToSearch(waitingKey === undefined ? 1 : batchSizeMax)
+    if (timers.some(({ key }) => key === waitingKey)) return
 
+    const [firstTimer] = timers
     this.#cancelScheduledSearch()
     if (firstTimer === undefined) return
 
@@ -100,7 +103,7 @@ export class CronSearch {
   }
 
   /** Returns `null` to leave the timer to a later member, whose node may know a time zone that ours lacks. */
-  #searchOrReportFailure(timer: CronTimer): CronTimes | null {
+  #searchOrReportFailure(timer: CronRequest): CronTimes | null {
     try {
       return searchCron(timer)
     } catch (error) {
