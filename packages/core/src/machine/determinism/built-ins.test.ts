@@ -9,7 +9,7 @@ import tty from 'node:tty'
 import util from 'node:util'
 import v8 from 'node:v8'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
 import type { ViewParts } from '../machine.test-support.ts'
 import { builtIns, findBuiltIn, findOwner } from './built-ins.ts'
@@ -101,18 +101,22 @@ test('the table has every global, and every member of an object whose members di
   equal(missing, [], `${missing.join(' ')}: ${advice}`)
 })
 
-test('the guard replaces every member that the table calls trapped or substituted', () => {
-  const members = [...trapped, ...substituted].filter(({ original }) => original !== undefined)
-  const listUnchanged = () =>
-    members.filter(({ object, name, original }) => peek(object, name) === original).map(({ label }) => label)
+/** Returns the labels of the members that a reducer finds as they were. */
+function listUnchanged(members: typeof trapped, guard: boolean): unknown {
+  const existing = members.filter(({ original }) => original !== undefined)
+  ok(existing.length > 0)
 
-  equal(runInReducer(listUnchanged, { guard: true }), [])
+  const list = () =>
+    existing.filter(({ object, name, original }) => peek(object, name) === original).map(({ label }) => label)
+  return runInReducer(list, { guard })
+}
+
+test('the guard replaces every member that the table calls trapped or substituted', () => {
+  equal(listUnchanged([...trapped, ...substituted], true), [])
 })
 
 test('without the guard, every function that the table calls substituted is replaced', () => {
-  const listReplaced = () => substituted.map(({ object, name, original }) => peek(object, name) !== original)
-
-  equal(runInReducer(listReplaced, { guard: false }), Array(8).fill(true))
+  equal(listUnchanged(substituted, false), [])
 })
 
 const database = new DatabaseSync(':memory:')

@@ -1,6 +1,12 @@
 // Builds the functions of `Temporal.Now` on another clock, for the substitutes and for simulations.
 
-export type TemporalNow = Omit<typeof Temporal.Now, symbol>
+// A web page that imports the types of a machine compiles these sources, with a `lib` that may lack Temporal.
+/// <reference lib="esnext.temporal" />
+
+type Clock = 'instant' | 'zonedDateTimeISO' | 'plainDateTimeISO' | 'plainDateISO' | 'plainTimeISO'
+
+/** It names none of Temporal's types, so that users can compile our declarations without them. */
+export type TemporalNow = Record<Clock, (timeZone?: string) => unknown> & { timeZoneId: () => string }
 
 /**
  * @param readMs returns the milliseconds since 1970
@@ -8,7 +14,7 @@ export type TemporalNow = Omit<typeof Temporal.Now, symbol>
  */
 export function createTemporalNow(readMs: () => number, timeZoneId: () => string): TemporalNow {
   const instant = (): Temporal.Instant => Temporal.Instant.fromEpochMilliseconds(Math.floor(readMs()))
-  const zonedDateTimeISO = (timeZone: Temporal.TimeZoneLike = timeZoneId()): Temporal.ZonedDateTime =>
+  const zonedDateTimeISO = (timeZone = timeZoneId()): Temporal.ZonedDateTime =>
     instant().toZonedDateTimeISO(timeZone)
 
   return {

@@ -371,7 +371,11 @@ export class Timers {
     if (isSearchDue(cron)) return this.#cronSearchKeys
 
     const rules = findZoneRules(cron)
-    return rules === null ? null : this.#cronKeysByRules.getOrInsertComputed(rules, () => new Set())
+    if (rules === null) return null
+
+    const keys = this.#cronKeysByRules.get(rules) ?? new Set()
+    this.#cronKeysByRules.set(rules, keys)
+    return keys
   }
 
   #queueOf(timer: Timer): TimerQueue {

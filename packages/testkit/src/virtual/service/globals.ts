@@ -170,7 +170,7 @@ function replaceTemporalNow(): void {
     'plainDateISO',
     'plainTimeISO',
   ] as const) {
-    replace([Temporal.Now], name, ({ loop }, timeZone?: Temporal.TimeZoneLike) =>
+    replace([Temporal.Now], name, ({ loop }, timeZone?: string) =>
       createTemporalNow(() => loop.current.wallMs(), Temporal.Now.timeZoneId)[name](timeZone),
     )
   }
