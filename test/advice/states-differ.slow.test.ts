@@ -112,6 +112,37 @@ for (const chosen of [1, 3]) {
   })
 }
 
+test('nodes that restart during the halt still report it, and their backup repairs the group', async () => {
+  const hosts = new Hosts()
+  const buildOf = (nodeid: number) => createBuild((input) => `${input} ${nodeid}`)
+  let file: string
+  {
+    await using group = await openGroup(hosts, buildOf(1))
+    for (const nodeid of [2, 3]) await reinstall(group, nodeid, buildOf(nodeid))
+    await write(group)
+    await untilHalted(group)
+
+    // Node 1 is alone at first, so only its disk can tell it of the halt.
+    for (const nodeid of [1, 2, 3]) await group.crash(nodeid)
+    await group.restart(1, buildOf(1))
+    is(group.node(1).replica.status.statesDiffer, true)
+    await waitUntil(async () => {
+      const { out } = await finish('status', ...at(group, 1))
+      return out.join('\n').includes('no majority tells which is right')
+    }, 'the problem in the status')
+
+    for (const nodeid of [2, 3]) await group.restart(nodeid, buildOf(nodeid))
+    await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
+    file = await compareAndBackUp(hosts, group, 1)
+  }
+
+  hosts.moveAway()
+  await hosts.restore(file, 2)
+  await using restored = await openGroup(hosts, createBuild())
+
+  await assertData(restored, ['confirmed 1'])
+})
+
 test('a voter that was down ends the halt if it agrees with another', async () => {
   const hosts = new Hosts()
   await using group = await openGroup(hosts, createBuild())

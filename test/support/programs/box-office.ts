@@ -3,7 +3,7 @@
 import { defineMachine, openReplica, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
-import { serve } from '../remote.ts'
+import { report, serve } from '../remote.ts'
 
 let favoriteSeat = 0
 
@@ -30,18 +30,30 @@ function settle(call: Promise<unknown>): Promise<unknown> {
   })
 }
 
+/** Opens the replica without waiting for its group. Each warning about the states is reported. */
+async function join(path: string, seat: number): Promise<void> {
+  favoriteSeat = seat
+  const storage = await openStorage({ path })
+  replica = await openReplica({ machine, group: 'box-office', transport: cpgTransport(), storage })
+
+  replica.on('warning', (warning) => {
+    if (warning.notice === 'states-differ') report(warning.nodeids)
+  })
+}
+
 serve({
+  join,
   async open(path: string, seat: number) {
-    favoriteSeat = seat
-    const storage = await openStorage({ path })
-    replica = await openReplica({ machine, group: 'box-office', transport: cpgTransport(), storage })
+    await join(path, seat)
     await replica.ready()
   },
-  sellAny: (owner: string) => replica.submit.sellAny(owner),
+  catchUp: () => replica.ready(),
+  sellAny: (owner: string) => settle(replica.submit.sellAny(owner)),
   sell: (seat: number, owner: string) => settle(replica.submit.sell({ seat, owner })),
   read: () => settle(replica.read(({ owners }) => [...owners])),
   readStale: () => [...replica.state.owners],
   statesDiffer: () => replica.status.statesDiffer,
+  divergences: () => replica.status.divergences,
   removeVoters: (remove: number[]) => replica.admin.changeVoters({ remove }),
   close: () => replica.close(),
 })

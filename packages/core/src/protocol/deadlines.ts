@@ -2,6 +2,7 @@
 // the earliest one. When that time comes, the driver passes the `time` input, and the engine handles
 // everything that is due. All deadlines are in monotonic time.
 
+import { haltOverDispute } from './digests.ts'
 import { dropSnapshot } from './donor.ts'
 import type { InstalledState } from './epoch-state.ts'
 import { onStall } from './joiner-fetch.ts'
@@ -26,6 +27,7 @@ export function nextDeadlineMs(state: State): number {
     state.donor?.dropAtMs ?? never,
     tickDueMs(state) ?? never,
     readsDueMs(state) ?? never,
+    state.digests.dispute?.haltAtMs ?? never,
   )
 }
 
@@ -37,6 +39,9 @@ export function roundDeadlineMs(state: State): number {
 /** Handles every deadline that has been reached. */
 export function onTime(state: State): void {
   const { view, joiner, donor } = state
+  const { dispute } = state.digests
+
+  if (dispute !== null && isDue(state, dispute.haltAtMs)) haltOverDispute(state, dispute)
 
   if (view?.round && isDue(state, collectionDeadlineMs(state))) {
     view.round.expired = true

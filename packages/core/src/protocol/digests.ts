@@ -5,6 +5,9 @@
 // if a majority of the voters agrees on a different digest than its own. If there is no majority, nobody can
 // tell which state is right, so the replicas halt (halt.ts). See "Digests" in docs/protocol/state.md.
 //
+// A *dispute* is a voter's digest that contradicts this replica's own. The other voters normally decide it
+// within milliseconds. It becomes a halt once all have reported without a majority, or after a timeout.
+//
 // There are two *series* of digests, which are compared and retained separately. Every replica takes the
 // *regular* ones, which are far enough apart to reach a replica that lags by minutes. The *frequent* ones come
 // every second, and a replica may skip them.
@@ -12,7 +15,7 @@
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
 import { type Incarnation, type Process, type StoreId, sameProcess } from '../model/identity.ts'
-import { digestFormat, type StoredDigest } from '../model/storage-record.ts'
+import { digestFormat, type Halt, type StorageRecord, type StoredDigest } from '../model/storage-record.ts'
 import type { DigestMessage } from '../wire/messages.ts'
 import { abandonSentCommands } from './commands.ts'
 import { votersIn } from './counting.ts'
@@ -34,6 +37,9 @@ const retainedIndexesMax = 16
 
 /** An older entry gets no frequent digest, because the other replicas are about to forget theirs (R13.1). */
 const frequentAgeMsMax = 10_000
+
+/** How long a dispute may wait for the remaining voters, which is about three frequent digests (R13.10). */
+const disputeMsMax = 3000
 
 /**
  * The format that each series names in its DIGESTs. Release 0.1.0 knows no frequent digests, and ignores
@@ -66,8 +72,17 @@ interface Digests {
   /** The highest index at which this replica's digest was confirmed. */
   agreedIndex: Index
 
-  /** The highest index at which no state had a majority; `null` if the voters have agreed since (R13.9). */
-  differsAt: Index | null
+  /** The dispute that the voters have not decided yet. Always `null` during a halt. */
+  dispute: Dispute | null
+
+  halt: Halt | null
+
+  /** True if `halt` was read from the disk, and this process has not seen a dispute since (R13.11). */
+  isHaltProvisional: boolean
+}
+
+interface Dispute extends Pick<Halt, 'index' | 'nodeids'> {
+  readonly haltAtMs: number
 }
 
 export type DigestsState = ReadOnly<Digests>
@@ -78,10 +93,18 @@ interface VoterReport extends ReportedDigest {
   readonly nodeid: number
 }
 
-export function createDigestsState(source: StoreId, saved: StoredDigest | null): DigestsState {
+export function createDigestsState(storeId: StoreId, record: StorageRecord | undefined): DigestsState {
   const createSeries = (): Series => ({ reports: new Map(), repeated: new Set() })
-  const series = { regular: createSeries(), frequent: createSeries() }
-  return { series, saved, source, agreedIndex: 0, differsAt: null }
+
+  return {
+    series: { regular: createSeries(), frequent: createSeries() },
+    saved: record?.digest ?? null,
+    source: record?.source ?? storeId,
+    agreedIndex: 0,
+    dispute: null,
+    halt: record?.halt ?? null,
+    isHaltProvisional: record?.halt !== undefined,
+  }
 }
 
 function writable(state: State): Digests {
@@ -152,6 +175,7 @@ export function saveDigest(state: State, digest: StoredDigest | null): void {
 export function recordRestoredState(state: State, source: StoreId): void {
   const digests = writable(state)
   digests.source = source
+  digests.dispute = null
 
   for (const { reports, repeated } of Object.values(digests.series)) {
     repeated.clear()
@@ -225,13 +249,16 @@ function checkDigests(state: State, series: DigestSeries, index: Index): void {
   const majority = reports.find(({ digest }) => hasMajority(voterSet, reports, digest))
   const isDisputed = reports.some(({ digest }) => digest !== local.digest)
   const isUnanimous = !isDisputed && reports.length === allVoters(voterSet).length
+  const haveAllReported = reports.length > 0 && reports.length === countedVoters.length
 
   if (majority !== undefined && majority.digest !== local.digest) {
     stopAsDiverged(state, index)
   } else if (majority !== undefined || isUnanimous) {
     recordAgreement(state, index)
-  } else if (isDisputed && reports.length === countedVoters.length) {
-    recordDifference(state, index, reports)
+  } else if (isDisputed) {
+    recordDispute(state, index, reports, haveAllReported)
+  } else if (haveAllReported) {
+    endProvisionalHalt(state, index)
   }
 }
 
@@ -259,7 +286,10 @@ function recordAgreement(state: State, index: Index): void {
   digests.agreedIndex = Math.max(digests.agreedIndex, index)
 
   // A repeated digest can confirm an index from before the states began to differ.
-  if (digests.differsAt !== null && index < digests.differsAt) return
+  const difference = digests.halt ?? digests.dispute
+  if (difference !== null && index < difference.index) return
+
+  digests.dispute = null
   if (isHalted(state)) endHalt(state)
 
   // Once confirmed, a state that was copied from a donor counts as this replica's own (R13.5).
@@ -269,27 +299,65 @@ function recordAgreement(state: State, index: Index): void {
   }
 }
 
-/** Records that the states differ at `index`, and that none of them has a majority (R13.9). */
-function recordDifference(state: State, index: Index, reports: readonly VoterReport[]): void {
-  const { agreedIndex, differsAt } = state.digests
-  if (index < agreedIndex) return
+/** Records that the states differ at `index`, and that none of them has a majority so far (R13.9, R13.10). */
+function recordDispute(state: State, index: Index, reports: readonly VoterReport[], isFinal: boolean): void {
+  const digests = writable(state)
+  if (index <= digests.agreedIndex) return
 
-  writable(state).differsAt = Math.max(index, differsAt ?? 0)
-  if (differsAt === null) startHalt(state, index, reports)
+  if (digests.halt !== null) {
+    digests.isHaltProvisional = false
+    if (index > digests.halt.index) setHalt(state, { ...digests.halt, index })
+    return
+  }
+
+  const earlier = digests.dispute
+  digests.dispute = {
+    index: Math.max(index, earlier?.index ?? 0),
+    nodeids: groupByState(reports),
+    haltAtMs: earlier?.haltAtMs ?? state.nowMs + disputeMsMax,
+  }
+  if (isFinal) haltOverDispute(state, digests.dispute)
 }
 
-function startHalt(state: State, index: Index, reports: readonly VoterReport[]): void {
-  const distinctDigests = [...new Set(reports.map(({ digest }) => digest))]
-  const nodeids = distinctDigests.map((digest) =>
-    reports.filter((report) => report.digest === digest).map((report) => report.nodeid),
-  )
-  notify(state, { notice: 'states-differ', after: state.digests.agreedIndex, index, nodeids })
+function groupByState(reports: readonly VoterReport[]): number[][] {
+  const groups = Map.groupBy(reports, ({ digest }) => digest)
+  return [...groups.values()].map((group) => group.map(({ nodeid }) => nodeid))
+}
+
+/** Starts a halt, because the voters cannot decide the dispute (R13.9), or did not in time (R13.10). */
+export function haltOverDispute(state: State, { index, nodeids }: Dispute): void {
+  const halt = { after: state.digests.agreedIndex, index, nodeids }
+  writable(state).dispute = null
+  setHalt(state, halt)
+
+  notify(state, { notice: 'states-differ', ...halt })
   abandonSentCommands(state)
 }
 
+/** Warns of a halt that was read from the disk, because this process has not announced it (R13.11). */
+export function repeatHaltWarning(state: State): void {
+  const { halt, isHaltProvisional } = state.digests
+  if (halt !== null && isHaltProvisional) notify(state, { notice: 'states-differ', ...halt })
+}
+
+/** Ends a halt that was read from the disk, because no voter of the epoch disputes `index` (R13.11). */
+function endProvisionalHalt(state: State, index: Index): void {
+  const { halt, isHaltProvisional } = state.digests
+  if (halt === null || !isHaltProvisional) return
+
+  if (index >= halt.index) endHalt(state)
+}
+
 function endHalt(state: State): void {
-  writable(state).differsAt = null
+  setHalt(state, null)
   notify(state, { notice: 'halt-ended' })
+}
+
+function setHalt(state: State, halt: Halt | null): void {
+  const digests = writable(state)
+  digests.halt = halt
+  digests.isHaltProvisional = false
+  markUnsaved(state)
 }
 
 function stopAsDiverged(state: State, index: Index): void {

@@ -59,6 +59,7 @@ export function buildStorageRecord(state: State): StorageRecord {
     source: digests.source,
     wallAheadMs: wallAhead(state),
     digest: digests.saved,
+    ...(digests.halt !== null && { halt: digests.halt }),
   }
 }
 

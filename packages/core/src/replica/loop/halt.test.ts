@@ -27,6 +27,7 @@ const defineShop = (nodeid: number) =>
         state.origin = nodeid
       },
       sell: (state) => ++state.sold,
+      locate: () => nodeid,
       ringAfter: (_state, afterMs: number, ctx) => void ctx.schedule('bell', { afterMs }, 'ring'),
       order: (_state, key: string, ctx) => void ctx.start(key, 'ship', key),
     },
@@ -189,6 +190,29 @@ test('timers wait for the end of the halt, which comes when one of two voters is
   await first.submit.ringAfter(1000)
   await group.pass(3000)
   assert.equal(await first.read(({ origin, rings }) => [origin, rings]), [1, 2])
+})
+
+test('a write of metadata fires the timers that are due, even during the halt', async () => {
+  await using group = await Group.open()
+  const { first } = group
+  await first.submit.ringAfter(8000)
+  await group.halt()
+  await group.pass(20_000)
+
+  await first.metadata.update('token', () => 'secret')
+
+  assert.equal([first.state.rings, first.status.statesDiffer], [1, true])
+})
+
+test('different results halt the replicas, although their data is equal', async () => {
+  await using group = await Group.open()
+
+  await group.first.submit.locate()
+  await group.pass(3000)
+
+  for (const { state, status } of group.replicas) {
+    assert.equal([state, status.statesDiffer], [group.first.state, true])
+  }
 })
 
 test('a leadership is not renewed during the halt, and a new one starts afterwards', async () => {

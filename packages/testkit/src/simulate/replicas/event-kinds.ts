@@ -72,6 +72,7 @@ export const replicaEventKinds = [
   'halt: command rejected',
   'halt: command in flight abandoned',
   'halt: read rejected',
+  'halt: replica restarted',
   'halt ended',
 
   // Disks that go back in time

@@ -3,8 +3,8 @@
 // The faulty phase cannot do this, because its other checks rely on equal states (I3). The halt phase
 // therefore takes over the recovered group, and submits a command that gives every replica another state. The
 // command also sets a timer that makes the states equal again. A halted group fires no timers, so the states
-// agree only once the script causes a new view, whose entry fires it. Clients make requests throughout, and
-// invariants/halts.ts checks each step.
+// agree only once the script causes a new view, whose entry fires it. Some runs restart a replica during
+// the halt. Clients make requests throughout, and invariants/halts.ts checks each step.
 
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
@@ -68,6 +68,8 @@ export class HaltPhase {
       yield* this.#stepWithClients()
     }
 
+    if (this.#group.setting.disks && this.#random.oneIn(2)) yield* this.#restartReplica()
+
     while (this.#nowMs < dueMs + overdueMs) yield* this.#stepWithClients()
 
     // If the halt does not end, the run exceeds its steps (I7).
@@ -80,6 +82,21 @@ export class HaltPhase {
     census.count('halt ended')
 
     yield* this.#checkTimersFire()
+  }
+
+  /** Crashes a replica once its halt is on disk, and expects the next process to be halted too (R13.11). */
+  *#restartReplica(): Script {
+    const { world, replicas, invariants, census } = this.#group
+    while (!world.isAtRest) yield
+
+    const crashed = this.#drawReplica()
+    if (!this.#isHalted(crashed)) return
+
+    world.injectFault('crash', crashed.nodeid)
+    while (replicas.get(crashed.nodeid) === crashed) yield
+
+    invariants.halts.onRestarted((replicas.get(crashed.nodeid) as Replica).state)
+    census.count('halt: replica restarted')
   }
 
   *#checkTimersFire(): Script {

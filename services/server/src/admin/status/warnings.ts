@@ -128,7 +128,8 @@ function describeStateMismatch({ after, index, nodeids }: WarningFor<'states-dif
     message: `The states of ${sides} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right. Commands and linearizable reads are rejected`,
     hint:
       'Do not restart or empty any node yet. Back up the node with the right state while it still runs: ' +
-      `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
+      `"${cliName()} backup FILE --url URL", with only that node's URL. If a voter is down or hangs, get it running ` +
+      'again, which may end the halt. Otherwise, stop all nodes, fix the reducer that is not ' +
       'deterministic, and restore that backup. See "The states differ" in docs/operate/incidents.md',
     isCritical: true,
     stillApplies: ({ status }) => status.statesDiffer,

@@ -6,11 +6,16 @@ import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 
 export class Halts {
-  /** Keyed by the engine's state, because a new process knows nothing of its predecessor's halt. */
+  /** Keyed by the engine's state, because a new process knows only of a halt that reached the disk. */
   readonly #halted = new WeakSet<State>()
 
   isHalted(state: State): boolean {
     return this.#halted.has(state)
+  }
+
+  /** Records that this new process must know of its predecessor's halt (R13.11). */
+  onRestarted(state: State): void {
+    this.#halted.add(state)
   }
 
   onStep({ nodeid, state, outputs }: Step): void {
