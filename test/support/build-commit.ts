@@ -3,10 +3,14 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { root } from './workspace.ts'
 
 /** Git and our tools ignore `dist`. The compiler would treat a workspace in `node_modules` as a library. */
 const buildsFolder = join(root, 'dist/commits')
+
+/** How long to wait for another process that is building the same commit. */
+const buildMsMax = 30 * 60_000
 
 export interface CommitBuild {
   readonly folder: string
@@ -19,6 +23,12 @@ export interface CommitBuild {
 export function buildCommit(name: string, progress: (line: string) => void): CommitBuild {
   const folder = join(buildsFolder, name)
   const doneMarker = join(folder, '.built')
+
+  // Test files run in parallel. Unlike a lock file, SQLite's lock is released if its process is killed.
+  mkdirSync(buildsFolder, { recursive: true })
+  using lock = new DatabaseSync(`${folder}.lock`, { timeout: buildMsMax })
+  lock.exec('BEGIN EXCLUSIVE')
+
   if (existsSync(doneMarker)) return { folder, name }
 
   progress(`Building commit ${name} in ${folder} ...`)

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process'
 import { symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import type { ClusterNode } from '@quorate/testkit'
 import { build as bundle } from 'esbuild'
 import { buildCommit, findCommit } from '../support/build-commit.ts'
@@ -31,10 +31,7 @@ export const currentBuild: Build = {
 
 export const productionEnv: NodeJS.ProcessEnv = { ...process.env, NODE_ENV: 'production' }
 
-/**
- * The first call in a clone takes about a minute. Only one test file may call this, because files run in
- * parallel and would build into the same folder.
- */
+/** The first call in a clone takes about a minute. */
 export function buildPreviousRelease(): Build {
   const { folder } = buildCommit(findPreviousRelease(), console.log)
   return { folder, nodeOptions: [], cli: join(folder, 'services/quorate/dist/main.js') }
@@ -69,7 +66,7 @@ export async function startProgram<Event>(
   name: string,
   build: Build,
 ): Promise<Remote<Event>> {
-  const outfile = join(createProject(build), `${name}.js`)
+  const outfile = join(createProject(build), `${basename(name)}.js`)
   await bundle({
     entryPoints: [join(root, `test/upgrade/${name}.ts`)],
     outfile,
