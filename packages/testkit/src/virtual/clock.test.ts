@@ -13,10 +13,12 @@ const alarm = defineMachine({
     ring(state, _, { now }) {
       state.rungAt.push(now)
     },
+    startCron: (_, cron: string, { schedule }) => schedule('cron', { cron }, 'ring'),
   },
   reducers: {
     set: (_, afterMs: number, { schedule }) => schedule(`${afterMs}`, { afterMs }, 'ring'),
     every: (_, cron: string, { schedule }) => schedule('cron', { cron }, 'ring'),
+    everyByTimer: (_, cron: string, { schedule }) => schedule('start', { afterMs: 0 }, 'startCron', cron),
   },
 })
 
@@ -77,7 +79,7 @@ test('a cron expression fires on all replicas, even after the member that comput
   await Promise.all([second.close(), third.close()])
 })
 
-test('an invalid cron expression is reported, and its timer is cancelled', async () => {
+test('an invalid cron expression from a timer is reported, and its timer is cancelled', async () => {
   const clock = new VirtualClock()
   const replicas = await openAll(clock)
   const messages: string[] = []
@@ -88,7 +90,7 @@ test('an invalid cron expression is reported, and its timer is cancelled', async
     })
   }
 
-  await replicas[0]?.submit.every('99 * * * *')
+  await replicas[0]?.submit.everyByTimer('99 * * * *')
   await clock.advance(hourMs)
 
   is(messages.length, 1)
