@@ -136,7 +136,7 @@ const callsTrappedSince4: readonly (() => unknown)[] = [
   () => new File([], 'empty').lastModified,
   () => performance.getEntries(),
   () => Intl.supportedValuesOf('timeZone'),
-  () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 1),
+  () => Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 1),
   () => sessionStorage.getItem('key'),
   () => v8.getHeapStatistics(),
   () => v8.serialize(1),
@@ -175,6 +175,12 @@ test('the pure members of these objects stay available', () => {
   ]
 
   equal(runInReducer(call, { guard: true }), ['tick', 'empty', '1', 'object'])
+})
+
+test('a reducer may block for a while', () => {
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)
+
+  is(runInReducer(block, { guard: true }), 'timed-out')
 })
 
 test.run()

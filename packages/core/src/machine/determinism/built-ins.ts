@@ -169,9 +169,12 @@ const globals: Readonly<Record<string, Row>> = {
   crypto: [trapped('getRandomValues randomUUID', hints.randomness), undetected('subtle')],
   AbortSignal: [trapped('timeout', hints.timer), pure('abort any')],
   Atomics: [
-    trapped('wait waitAsync', hints.timer, since4),
+    trapped('waitAsync', hints.timer, since4),
     trapped('isLockFree', hints.host, since4),
     pure('add and compareExchange exchange load notify or pause store sub xor'),
+
+    // It only delays the call, unless another thread shares the memory. Simulations use it to imitate work.
+    undetected('wait'),
   ],
 
   // The constructors read the clock, but only these properties reveal it.
