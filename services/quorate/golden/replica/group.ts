@@ -32,7 +32,8 @@ export async function openNodes(folder: string, nodeids: number[], options: Grou
       const ports = { transport: network.node(nodeid), storage }
 
       // Fast ticks let the crowds grow quickly.
-      const bounds = { timeouts: { tickMs: 5 }, limits: { retainedEntriesMax: 2 } }
+      // The high limit keeps a slow host from taking a snapshot because of the time that the entries took.
+      const bounds = { timeouts: { tickMs: 5 }, limits: { retainedEntriesMax: 2, logBytesMax: 2 ** 30 } }
       replicas.push(
         await openReplica({ machine: depot, group: 'golden', voters, ...ports, ...bounds, ...options }),
       )
