@@ -1,8 +1,5 @@
 // Builds the functions of `Temporal.Now` on another clock, for the substitutes and for simulations.
 
-// A web page that imports the types of a machine compiles these sources, with a `lib` that may lack Temporal.
-/// <reference lib="esnext.temporal" />
-
 type Clock = 'instant' | 'zonedDateTimeISO' | 'plainDateTimeISO' | 'plainDateISO' | 'plainTimeISO'
 
 /** It names none of Temporal's types, so that users can compile our declarations without them. */
