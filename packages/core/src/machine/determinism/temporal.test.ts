@@ -3,7 +3,15 @@
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { defineMachine } from '../define/define-machine.ts'
-import { errorOf, type ViewParts } from '../machine.test-support.ts'
+import {
+  commands,
+  errorOf,
+  incarnation,
+  process as member,
+  startedState,
+  type ViewParts,
+  view,
+} from '../machine.test-support.ts'
 import { Table } from '../tables/table.ts'
 import { runGuarded } from './guard.ts'
 import { applyToAll, resultsOf, startGroup } from './unguarded.test-support.ts'
@@ -74,6 +82,15 @@ test('an index function that reads Temporal.Now gives reducers, readers and a re
 
   equal(applyToAll(groups, [['count', -5]]), [1])
   for (const { replicated } of groups) is([...replicated.state.rows.where('age', -5)].length, 1)
+})
+
+test('the switch to protocol version 4 replaces the index keys that came from the real clock', () => {
+  const replicated = startedState(machine, { protocol: 3, guard: false })
+  replicated.apply(2, commands([['add', 5]]), incarnation(1))
+
+  replicated.apply(3, view({ participants: [member(1)], guard: false }), incarnation(1))
+
+  is([...replicated.state.rows.where('age', -5)].length, 1)
 })
 
 test('an index function that runs outside of the machine gets the constant time, too', () => {

@@ -170,9 +170,12 @@ export class ApplicationState {
     registerMutables(this.#state)
   }
 
-  /** Brings a state that earlier entries have built under the rules of protocol version 4 (state-tree.ts). */
-  convertToTree(): void {
-    this.#replace(toTree(this.#state))
+  /**
+   * Makes a state that earlier entries have built equal to one that is restored under protocol version 4. It
+   * becomes a tree (state-tree.ts), and loses the index keys that came from this host's `Temporal.Now`.
+   */
+  normalize(): void {
+    this.#replace(this.#withIndexes(toTree(this.#state), this.#machine))
   }
 
   /** Fills this empty state by migrating the previous version's state, as readers see it. */

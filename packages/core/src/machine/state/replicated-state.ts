@@ -426,7 +426,7 @@ export class ReplicatedState<State = unknown> {
 
     if (body.type === 'commands') this.#application.recordAppliedBytes(body.commands.length)
     const outcomes = complete(self)
-    if (body.type === 'view' && !entry.rules.stateIsTree) this.#convertToTreeIfDue()
+    if (body.type === 'view' && !entry.rules.stateIsTree) this.#normalizeIfSwitched()
     group.keys.sweep(entry.nowMs)
     this.#history?.recordEntry(this, context.events)
 
@@ -436,12 +436,14 @@ export class ReplicatedState<State = unknown> {
   }
 
   /** Runs after a VIEW entry under the old rules, which may have switched the group to protocol version 4. */
-  #convertToTreeIfDue(): void {
+  #normalizeIfSwitched(): void {
     const { id, versions, guard } = this.#group
     const rules = findEntryRules(id, versions)
     if (!rules.stateIsTree) return
 
-    runMachine(guard, rules, () => this.#application.convertToTree())
+    // The guard stays off for the index functions, as it does in `restoreFrom`.
+    runMachine(false, rules, () => this.#application.normalize())
+    if (guard) this.#application.startGuard()
     this.#application.finalize()
   }
 
