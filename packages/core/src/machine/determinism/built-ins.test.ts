@@ -172,6 +172,7 @@ test('the pure members of these objects stay available', () => {
     new File([], 'empty').name,
     util.format('%d', 1),
     typeof navigator,
+    navigator.userAgent,
   ]
 
   equal(runInReducer(call, { guard: true }), ['tick', 'empty', '1', 'object'])

@@ -162,8 +162,11 @@ const globals: Readonly<Record<string, Row>> = {
 
   navigator: [
     trapped('language languages', hints.locale, readSince4),
-    trapped('hardwareConcurrency platform userAgent', hints.host, readSince4),
+    trapped('hardwareConcurrency', hints.host, readSince4),
     trapped('locks', hints.io, readSince4),
+
+    // Libraries read these once, as zod does at its first use, so a trap would fire on one replica alone.
+    undetected('platform userAgent'),
   ],
 
   crypto: [trapped('getRandomValues randomUUID', hints.randomness), undetected('subtle')],

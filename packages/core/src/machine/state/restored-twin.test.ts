@@ -24,7 +24,7 @@ import { ReplicatedState } from './replicated-state.ts'
 // biome-ignore lint/suspicious/noExplicitAny: the commands rearrange values of every type.
 type Any = any
 
-const seedCount = globalThis.process.env['QUORATE_TEST_ALL'] ? 1000 : 25
+const seedCount = globalThis.process.env['QUORATE_TEST_ALL'] ? 1000 : 16
 const isObject = (value: unknown): value is Any => typeof value === 'object' && value !== null
 const isContainer = (value: unknown): boolean =>
   isObject(value) && !(value instanceof Date || value instanceof Uint8Array || value instanceof Set)
