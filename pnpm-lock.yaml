@@ -121,8 +121,8 @@ importers:
         specifier: ^9.11.0
         version: 9.11.0
       immer:
-        specifier: 11.2.28
-        version: 11.2.28
+        specifier: 11.2.26
+        version: 11.2.26
       koffi:
         specifier: 3.5.1
         version: 3.5.1
@@ -323,8 +323,8 @@ importers:
         specifier: 11.2.3
         version: 11.2.3
       immer:
-        specifier: 11.2.28
-        version: 11.2.28
+        specifier: 11.2.26
+        version: 11.2.26
       leven:
         specifier: 4.1.0
         version: 4.1.0
@@ -2326,8 +2326,8 @@ packages:
     resolution: {integrity: sha512-4fCk79wshMdzMp2rH06qWrJE4iolqLhCUH+OiuIgU++RB0+94NlDL81atO7GX55uUKueo0txHNtvEyI6D7WdMw==}
     engines: {node: '>=0.10.0'}
 
-  immer@11.2.28:
-    resolution: {integrity: sha512-/yy7+yjF5cwNmKTCtdt3tqT6XF1obc6kyQPlnlzwlE5Xl8zOWn9t6faFMpR40zP7IU/dXjnRd3Pp1rKUsCrneg==}
+  immer@11.2.26:
+    resolution: {integrity: sha512-NHZ1azJ8XTJY0eShnZuSFlvWY+jwtmpx1J69sXHssT9Fl9teTT1en/Majtd/2Ya6JlQwdlwBgKXECybMjgPdqw==}
 
   index-to-position@1.2.0:
     resolution: {integrity: sha512-Yg7+ztRkqslMAS2iFaU+Oa4KTSidr63OsFGlOrJoW981kIYO3CGCS3wA95P1mUi/IVSJkn0D479KTJpVpvFNuw==}
@@ -4566,7 +4566,7 @@ snapshots:
     dependencies:
       safer-buffer: 2.1.2
 
-  immer@11.2.28: {}
+  immer@11.2.26: {}
 
   index-to-position@1.2.0: {}
 

@@ -12,7 +12,7 @@ function createCopy() {
   const read = (path) => readFileSync(join(immer, path), 'utf8')
 
   // The copy behaves as in production, where immer skips its checks of array indexes. It keeps the full error
-  // messages, and the names of its internals, which immer's own production build shortens.
+  // messages, and the names of its internals, both of which immer's minified build shortens.
   const code = read('dist/immer.mjs')
     .replaceAll('process.env.NODE_ENV !== "production" &&', 'false &&')
     .replaceAll('process.env.NODE_ENV !== "production"', 'true')

@@ -17,8 +17,8 @@ type Method = (...args: never[]) => unknown
 
 /** The parts of immer's internal record of a draft that this file uses. */
 interface DraftRecord {
-  /** Identifies the `Immer` that created the draft. It has another name in immer's minified build. */
-  readonly scope_?: { readonly immer_: object }
+  /** Identifies the `Immer` that created the draft. */
+  readonly scope_: { readonly immer_: object }
 
   readonly draft_: object
   readonly base_: object
@@ -96,7 +96,7 @@ function patchDraftClass(sampleDraft: object, isShared: boolean): void {
         configurable: true,
       })
 
-      if (record.scope_ !== undefined && quorateBrand in record.scope_.immer_) {
+      if (quorateBrand in record.scope_.immer_) {
         Object.setPrototypeOf(this, safePrototype)
         addPoison(this)
       }

@@ -81,18 +81,25 @@ test("the application's plugins affect only the entries before protocol version 
   equal([run('take', 3), run('take', 4)], [both('failed'), taken])
 })
 
-test("a group runs although a bundler has chosen immer's minified build", () => {
+test('the export conditions of a bundler do not affect the entries of any protocol version', () => {
+  const support = import.meta.resolve('../machine.test-support.ts')
   const script = `
-    import { defineMachine, MemoryNetwork, openReplica } from '@quorate/core'
-    const reducers = { add: (state) => state.map.set('a', 1).size }
-    const machine = defineMachine({ name: 'map', version: 1, initial: () => ({ map: new Map() }), reducers })
-    const transport = new MemoryNetwork({ nodes: [1] }).node(1)
-    await using replica = await openReplica({ machine, group: 'map', transport, voters: [1] })
-    process.stdout.write(String(await replica.submit.add()))`
+    import { defineMachine } from '@quorate/core'
+    import { commands, startedState } from '${support}'
 
-  const args = [...process.execArgv, '--conditions=production', '--input-type=module', '--eval', script]
+    const reducers = { add: (state) => state.map.set('a', 1) && Reflect.set(state.list, 'x', 1) && delete state.list }
+    const machine = defineMachine({ name: 'map', version: 1, initial: () => ({ map: new Map(), list: [] }), reducers })
+    for (const protocol of [3, 4]) {
+      process.stdout.write(startedState(machine, { protocol }).apply(2, commands([['add']]), 1).outcomes[0].type + ' ')
+    }`
 
-  is(execFileSync(process.execPath, args, { encoding: 'utf8' }), '1')
+  // immer 11.2.28 fails here, because these conditions choose builds that behave differently.
+  for (const condition of ['production', 'development']) {
+    const args = [...process.execArgv, `--conditions=${condition}`, '--input-type=module', '--eval', script]
+    const env = { ...process.env, NODE_ENV: 'production' }
+
+    is(execFileSync(process.execPath, args, { encoding: 'utf8', env }), 'result result ', condition)
+  }
 })
 
 test.run()
