@@ -257,6 +257,33 @@ test('times from before protocol version 4 stay until the switch, and then follo
   }
 })
 
+test('a time from before protocol version 4 is not skipped if new rules move it forward after the switch', () => {
+  const group = new Group(older('-06:00'), { cron: '0 9 2 * *' }, { protocol: 3 })
+  group.switchTo(4)
+  group.pass(hourMs)
+
+  group.nodes = [newer('-05:00')]
+  group.pass(2 * dayMs)
+
+  equal(group.runs, ['01-02T14:00'])
+})
+
+test('a run from before protocol version 4 is not repeated if the switch comes with other rules', () => {
+  for (const [cron, second] of [
+    ['0 9,11 * * *', '01-01T17:00'],
+    ['0 9,10 * * *', '01-01T16:00'],
+  ] as const) {
+    const group = new Group(older('-05:00'), { cron }, { protocol: 3 })
+    group.pass(14.5 * hourMs)
+
+    group.nodes = [newer('-06:00')]
+    group.switchTo(4)
+    group.pass(6 * hourMs)
+
+    equal(group.runs, ['01-01T14:00', second], cron)
+  }
+})
+
 test('up to protocol version 3, a result cannot replace the known times', () => {
   const results = new Group(older('-05:00'), daily).search(newer('-06:00'))
   const group = new Group(older('-05:00'), daily, { protocol: 3 })

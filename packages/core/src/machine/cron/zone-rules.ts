@@ -41,10 +41,12 @@ export interface ZoneResult {
 /** The version of this process's rules. */
 export const localZoneRules: string = process.versions['tz'] ?? ''
 
-/** We assume that new rules move a time by no more than this, if its old offset is unknown. */
-const ruleChangeMsMax = 3 * 3_600_000
+const hourMs = 3_600_000
+const dayMs = 24 * hourMs
 
-const dayMs = 86_400_000
+/** We assume that new rules move a time by one of these amounts, if its old offset is unknown. */
+const likelyShiftsMs = [0, 1, -1, 0.5, -0.5, 2, -2, 3, -3].map((hours) => hours * hourMs)
+const shiftMsMax = Math.max(...likelyShiftsMs)
 
 /** Returns the rules that the known times follow, which is '' if they are unknown, or `null` if none apply. */
 export function findZoneRules({ timeZone, zone, searchedMs }: CronSchedule): string | null {
@@ -104,14 +106,36 @@ export function searchInZone(
 }
 
 /** Returns a time before the first known one, wherever our rules put that, and after all skipped ones. */
-function findReplacementStart({ expression, timeZone, times, searchedMs, zone }: CronSchedule): number {
+function findReplacementStart(cron: CronSchedule): number {
+  const { expression, timeZone, times, searchedMs, zone } = cron
   const [firstMs] = times
   if (firstMs === undefined) return searchedMs
   if (zone !== undefined) return zone.fromMs
 
-  // The times are from before protocol version 4.
-  const [ownFirstMs] = timesOfCron(expression, { timeZone, after: firstMs - 1 })
-  return ownFirstMs === firstMs ? firstMs - 1 : firstMs - ruleChangeMsMax
+  // The times are from before protocol version 4, so we can only guess their offsets.
+  const shiftMs = guessShift(cron, firstMs)
+  if (shiftMs === null) return firstMs - shiftMsMax
+
+  // Leave room for later rules to move the first time forward, unless they could move an earlier one past us.
+  const ownFirstMs = firstMs + shiftMs
+  const hasRoom = (marginMs: number): boolean =>
+    timesOfCron(expression, { timeZone, after: ownFirstMs - 2 * marginMs - 1 })[0] === ownFirstMs
+  return ownFirstMs - ([shiftMsMax, hourMs].find(hasRoom) ?? 0) - 1
+}
+
+/** Returns the shift that turns the longest run of known times into ours, or `null` if none fits the first. */
+function guessShift({ expression, timeZone, times }: CronSchedule, firstMs: number): number | null {
+  let best = { shiftMs: null as number | null, matches: 0 }
+
+  for (const shiftMs of likelyShiftsMs) {
+    const ownTimes = timesOfCron(expression, { timeZone, after: firstMs + shiftMs - 1, max: times.length })
+    const matches = times.findIndex((timeMs, index) => ownTimes[index] !== timeMs + shiftMs)
+
+    if (matches === -1) return shiftMs
+    if (matches > best.matches) best = { shiftMs, matches }
+  }
+
+  return best.shiftMs
 }
 
 /** Returns the times after `handledMs`, without repeating or losing a local time if our rules have moved it. */

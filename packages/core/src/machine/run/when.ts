@@ -68,9 +68,8 @@ function resolveCron(key: string, when: CronWhen, timeOfDay: number, rules: Entr
   const { cron: expression, timeZone = 'UTC', missed = 'once', after = timeOfDay } = when
   const fromMs = pointToMs(after, rules)
   if (!Number.isFinite(fromMs)) {
-    badOption(
-      `schedule('${key}', …): after must be a Date, an Instant or milliseconds (got ${inspect(after)})`,
-    )
+    const forms = rules.schedulesTakeInstants ? 'a Date, an Instant' : 'a Date'
+    badOption(`schedule('${key}', …): after must be ${forms} or milliseconds (got ${inspect(after)})`)
   }
 
   // The timer cannot fire until a replica has computed the expression's next times and submitted them.
