@@ -38,6 +38,9 @@ export function toTree(value: unknown, before?: unknown, changes: Changes = new 
   const container = isOwned ? value : copyContainer(value)
   const keys = isOwned ? change.keys : null
 
+  // A later call that stores the same object again, such as a module's constant, must not be able to modify it.
+  if (change === undefined) freeze(value)
+
   if (Array.isArray(container)) {
     separateItems(container, keys ?? container.keys(), Array.isArray(before) ? before : [], changes)
   } else if (container instanceof Map) {

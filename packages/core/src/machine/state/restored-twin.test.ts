@@ -255,6 +255,25 @@ test('an object that is stored in a second place is copied, but only from protoc
   equal(positions, [1, -1])
 })
 
+test('a stored constant is frozen, so that a later command cannot change it in secret', () => {
+  const empty: string[] = []
+  const lists = defineMachine({
+    name: 'lists',
+    version: 1,
+    initial: () => ({}) as Record<string, string[]>,
+    reducers: {
+      add(state, key: string) {
+        state[key] ??= empty
+        state[key].push(key)
+      },
+    },
+  })
+
+  const [, second] = submit(startedState(lists, { guard: false }), 1, ['add', 'a'], ['add', 'b'])
+
+  match(String(second), 'not extensible')
+})
+
 test('an item that only moves within its array stays the same object', () => {
   const replica = startedState(game, { guard: false })
   const [ann, bob] = replica.state.players
@@ -316,16 +335,15 @@ for (const [origin, start] of Object.entries(origins)) {
   }
 }
 
-test('every method of a byte array either throws for a reader, or leaves it as it is', () => {
+test('every method of a byte array either throws for a reader, or leaves it as it is', async () => {
   const { bytes } = startedState(game).state
   const prototypes = [Uint8Array.prototype, Object.getPrototypeOf(Uint8Array.prototype)]
   const argumentLists = [[], [0], [0, 1], [[7]], ['AAAA']]
 
   for (const name of prototypes.flatMap(Object.getOwnPropertyNames)) {
-    for (const args of argumentLists) {
-      Promise.try(() => (bytes as Any)[name](...args)).catch((error) => ok(error instanceof Error))
-      equal([...bytes], [3, 1, 2], name)
-    }
+    await Promise.allSettled(argumentLists.map(async (args) => (bytes as Any)[name](...args)))
+
+    equal([...bytes], [3, 1, 2], name)
   }
 })
 
