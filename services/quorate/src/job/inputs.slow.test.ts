@@ -1,7 +1,9 @@
 // Jobs that would not do what their author meant are rejected or reported, wherever they enter.
 
 import { JobClient, type JobSpec } from '@quorate/client'
+import { protocolVersions } from '@quorate/core/internal'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
+import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, start, timeouts, token, urlsOf } from '../program.test-support.ts'
@@ -10,8 +12,31 @@ import { parseJobFile } from './yaml.ts'
 
 const test = suite<{ nodes: Nodes; client: JobClient }>('job inputs')
 
+const directory = temporaryFolder('job')
+const oldSpec = { cron: '0 9 * * *', timeZone: 'BST', command: 'pwd', directory: directory.slice(1) }
+
+/** Stores the job `old` as an earlier release could, and then lets the group switch to the latest protocol. */
+async function openUpgradedNodes(): Promise<Nodes> {
+  const { highest } = protocolVersions
+  let nodes: Nodes
+
+  Object.assign(protocolVersions, { highest: 3 })
+  try {
+    nodes = await openJobNodes()
+    const { submit } = nodes.node(1).replica.part('jobs')
+    await submit.put({ name: 'old', spec: oldSpec, condition: 'any', by: 'ann' })
+  } finally {
+    Object.assign(protocolVersions, { highest })
+  }
+
+  await nodes.crash(3)
+  await nodes.restart(3)
+  await waitUntil(() => nodes.nodes.every(({ replica }) => replica.status.versions.protocol === highest))
+  return nodes
+}
+
 test.before(async (context) => {
-  context.nodes = await openJobNodes()
+  context.nodes = await openUpgradedNodes()
   context.client = new JobClient({ urls: urlsOf(context.nodes), token, ...timeouts })
 })
 
@@ -48,18 +73,12 @@ for (const { fields, option, problem } of misleadingJobs) {
 }
 
 test('a stored job with an abbreviated time zone and a relative directory keeps running', async ({
-  nodes,
   client,
 }) => {
-  const directory = temporaryFolder('job')
-  const spec = { cron: '0 9 * * *', timeZone: 'BST', command: 'pwd', directory: directory.slice(1) }
-  const { submit } = nodes.node(1).replica.part('jobs')
-  await submit.put({ name: 'old', spec, condition: 'any', by: 'ann' })
-
   const job = await client.get('old')
   const run = await finish('job', 'run', 'old', '--wait')
 
-  equal(job?.spec, spec)
+  equal(job?.spec, oldSpec)
   equal(
     job?.next.map((timeMs) => new Date(timeMs).getUTCHours()),
     Array(10).fill(3),
