@@ -172,10 +172,10 @@ test('the pure members of these objects stay available', () => {
     new File([], 'empty').name,
     util.format('%d', 1),
     typeof navigator,
-    navigator.userAgent,
+    navigator.userAgent.startsWith('Node.js'),
   ]
 
-  equal(runInReducer(call, { guard: true }), ['tick', 'empty', '1', 'object'])
+  equal(runInReducer(call, { guard: true }), ['tick', 'empty', '1', 'object', true])
 })
 
 test('a reducer may block for a while', () => {
