@@ -95,7 +95,11 @@ export class HaltPhase {
     world.injectFault('crash', crashed.nodeid)
     while (replicas.get(crashed.nodeid) === crashed) yield
 
-    invariants.halts.onRestarted((replicas.get(crashed.nodeid) as Replica).state)
+    // A crash can also destroy the disk, and the halt with it.
+    const { state } = replicas.get(crashed.nodeid) as Replica
+    if (state.storeId !== crashed.state.storeId) return
+
+    invariants.halts.onRestarted(state)
     census.count('halt: replica restarted')
   }
 
