@@ -42,8 +42,8 @@ const frequentAgeMsMax = 10_000
 const disputeMsMax = 3000
 
 /**
- * The format that each series names in its DIGESTs. Release 0.1.0 knows no frequent digests, and ignores
- * them because of their format (R13.7). Otherwise they would displace the regular ones that it retains.
+ * The format that each series names in its DIGESTs, which tells the two apart (R13.7). Otherwise the frequent
+ * digests would displace the regular ones that a replica retains.
  */
 const formats: Readonly<Record<DigestSeries, number>> = {
   regular: digestFormat,

@@ -24,7 +24,7 @@ const generalPrototypes: readonly unknown[] = [Object, Function, EventEmitter, E
   ({ prototype }) => prototype,
 )
 
-/** What every class or prototype has, Node's private members, and the globals of the test framework. */
+/** The members of every class or prototype, Node's private members, and the globals of the test framework. */
 const irrelevantMember = /^(constructor$|prototype$|length$|name$|_|UVU_)/
 
 function listMembers(object: object): string[] {

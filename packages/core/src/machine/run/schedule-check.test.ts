@@ -1,4 +1,4 @@
-// What `ctx.schedule` accepts in a command, and that all other functions may still schedule anything.
+// `ctx.schedule` checks the timers of commands, and all other functions may still schedule anything.
 
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'

@@ -2,7 +2,7 @@
 //
 // Only commands are checked, because they have a caller who sees the failure. A timer, `done`, `onMembership` or
 // `migrate` would lose all its changes, or block an upgrade, over a schedule that may have been stored long ago.
-// What these checks accept is part of protocol version 4.
+// These checks are part of protocol version 4, so they must never change.
 
 import { inspect } from 'node:util'
 import { badOption } from '../../errors.ts'
