@@ -10,5 +10,6 @@ network.crashNode(3)
 console.log(await a.submit.add()) // 2, because two of three are a majority
 
 network.restartNode(3)
-console.log(await c.read((state) => state.value)) // 2, once node 3 has caught up
+await c.ready()
+console.log(await c.read((state) => state.value)) // 2, because node 3 has caught up
 await Promise.all([a.close(), b.close(), c.close()])
