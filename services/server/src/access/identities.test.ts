@@ -11,6 +11,8 @@ const reader = { role: 'reader' } as const
 async function open() {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica = await openReplica({ machine, group: 'identities', transport, voters: [1] })
+  await replica.ready()
+
   const identities = new Identities(replica, () => hangLimitMs)
   await identities.addToken('ann', 'first', reader)
   return { replica, identities, [Symbol.asyncDispose]: () => replica.close() }
