@@ -80,8 +80,8 @@ const globals: Readonly<Record<string, Row>> = {
       TransformStreamDefaultController WritableStream WritableStreamDefaultController
       WritableStreamDefaultWriter`),
 
-    // These differ only if an object outlives the call, as in a module-level variable.
-    undetected('WeakRef FinalizationRegistry SharedArrayBuffer'),
+    // These differ only if an object outlives the call, as in a module-level variable. `gc` needs --expose-gc.
+    undetected('WeakRef FinalizationRegistry SharedArrayBuffer gc'),
 
     // Libraries read these to find out where they run. The methods are trapped, in `Storage.prototype`.
     undetected('localStorage sessionStorage'),
