@@ -32,3 +32,4 @@ export { findAuthor, formatEntryDetails, formatEntryLine, toReadable } from './l
 export { untag } from './log/plain-values.ts'
 export { decodeStoreKey, formatHex, hasControlCharacters, storePart } from './log/store-values.ts'
 export { matchesText } from './log/text-filter.ts'
+export { isExpiry, needsTtl, planRevert, type Revert } from './store/revert.ts'

@@ -1105,6 +1105,8 @@ export interface KeyRevision {
   readonly encoding?: 'base64' | undefined
   /** True if the key did not exist before. */
   readonly created: boolean
+  /** True if the value had a TTL or another lease. Nodes of version 0.2 do not send this field. */
+  readonly hasLease?: boolean | undefined
   /** Time of day in milliseconds since 1970. */
   readonly timeMs: number
   /** Name of the identity that made the change; `null` if the key has expired. */

@@ -135,6 +135,38 @@ test('history shows each change, and rollback returns to any of them until they 
   equal(await kvCommand('get', 'old'), ['a'])
 })
 
+test('rollback brings back a value that had a TTL only with a new TTL', async () => {
+  await kvCommand('put', 'brief', 'a', '--ttl', '600')
+  await kvCommand('delete', 'brief')
+
+  const { code, problems } = await finish('kv', 'rollback', 'brief')
+  is(code, 1)
+  match(problems[0] ?? '', '--ttl')
+  equal(await kvCommand('ls', 'brief'), [])
+
+  await kvCommand('rollback', 'brief', '--ttl', '10m')
+  const { value, expiresAtMs } = JSON.parse((await kvCommand('get', 'brief', '--json'))[0] ?? '')
+  equal([value, typeof expiresAtMs], ['a', 'number'])
+})
+
+test('rollback to a value without a TTL removes the TTL', async () => {
+  await kvCommand('put', 'lasting', 'a')
+  await kvCommand('put', 'lasting', 'b', '--ttl', '600')
+
+  await kvCommand('rollback', 'lasting')
+
+  const { value, expiresAtMs } = JSON.parse((await kvCommand('get', 'lasting', '--json'))[0] ?? '')
+  equal([value, expiresAtMs], ['a', null])
+})
+
+test('rollback rejects a TTL for a key that it would delete', async () => {
+  await kvCommand('put', 'newborn', 'a')
+
+  is((await finish('kv', 'rollback', 'newborn', '--ttl', '10m')).code, 1)
+
+  equal(await kvCommand('get', 'newborn'), ['a'])
+})
+
 test('export reproduces imported keys exactly, and omits keys that have a lease', async ({ nodes }) => {
   const lines = [
     { key: 'copy/a', value: '' },

@@ -3,18 +3,13 @@
 // A key's history lists its changes from newest to oldest. A change with the value `null` is a deletion.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
+import { needsTtl, planRevert, type Revert } from '@quorate/client/internal'
 import { CliError, type Command, type Io, table, wholeNumber } from '@quorate/server/internal/command-line'
+import { durationUpTo } from '@quorate/server/internal/commands'
 import { collect, withClient } from '../connection.ts'
 import { exitCodes } from '../errors.ts'
 import { formatTimestamp, jsonHelp } from '../text.ts'
 import { describeValue } from './output.ts'
-
-interface Rollback {
-  readonly latest: KeyRevision
-
-  /** The value to return to. */
-  readonly target: Pick<KeyRevision, 'value' | 'encoding'>
-}
 
 const defaultHistoryLength = 20
 const parsePositive = wholeNumber({ min: 1 })
@@ -43,12 +38,13 @@ export function addRollbackCommand(parent: Command, io: Io): void {
     .description('undo the last change of a key, or return it to an earlier revision')
     .argument('<key>')
     .option('--to <n>', 'a revision that "quorate kv history" shows', parsePositive)
+    .option('--ttl <duration>', 'delete the key after this time, such as 5m; at most 1d', durationUpTo(1))
     .option('--json', jsonHelp)
-    .action((key, { json, to }, self) =>
+    .action((key, { json, to, ttl }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const rollback =
           to === undefined ? await planUndo(client, key) : await planRollbackTo(client, key, to)
-        const revision = await applyRollback(client, key, rollback)
+        const revision = await applyRollback(client, key, rollback, ttl)
 
         const message = revision === null ? `${key}: deleted` : `${key}: revision ${revision}`
         await io.out(json ? JSON.stringify({ key, revision }) : message)
@@ -96,7 +92,7 @@ function describeChange({ by, value, encoding }: KeyRevision): string {
 }
 
 /** Plans to undo the key's latest change. */
-async function planUndo(client: StoreClient, key: string): Promise<Rollback> {
+async function planUndo(client: StoreClient, key: string): Promise<Revert> {
   let latest: KeyRevision | undefined
 
   for await (const change of client.history(key)) {
@@ -111,7 +107,7 @@ async function planUndo(client: StoreClient, key: string): Promise<Rollback> {
   throw missingRevisionError(`The history of '${key}' has no earlier revision`)
 }
 
-async function planRollbackTo(client: StoreClient, key: string, revision: number): Promise<Rollback> {
+async function planRollbackTo(client: StoreClient, key: string, revision: number): Promise<Revert> {
   let latest: KeyRevision | undefined
 
   for await (const change of client.history(key)) {
@@ -128,17 +124,23 @@ async function planRollbackTo(client: StoreClient, key: string, revision: number
 async function applyRollback(
   client: StoreClient,
   key: string,
-  { latest, target }: Rollback,
+  rollback: Revert,
+  ttlMs: number | undefined,
 ): Promise<number | null> {
-  // Fail rather than overwrite a change that somebody made after we read the history.
-  const condition = latest.value === null ? 'absent' : latest.revision
-
-  const { value, encoding } = target
-  if (value === null) {
-    await client.delete(key, { condition })
-    return null
+  if (ttlMs === undefined && needsTtl(rollback)) {
+    const problem = `That value of '${key}' had a TTL, whose length the history does not record`
+    throw new CliError(exitCodes.failure, `${problem}. Give it a new one, such as --ttl 5m`)
   }
-  return client.put(key, decodeValue({ value, encoding }), { condition, keepLease: true })
+
+  const options = planRevert(rollback, ttlMs)
+  const { value, encoding } = rollback.target
+  if (value !== null) return client.put(key, decodeValue({ value, encoding }), options)
+
+  if (ttlMs !== undefined) {
+    throw new CliError(exitCodes.failure, `This rollback would delete '${key}', so leave out --ttl`)
+  }
+  await client.delete(key, { condition: options.condition })
+  return null
 }
 
 function noHistoryError(key: string): CliError {

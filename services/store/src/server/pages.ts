@@ -124,7 +124,7 @@ export function* listHistory(
   checkHistoryId(replica, historyId)
 
   let lastListedRevision = cursorRevision === undefined ? Number.POSITIVE_INFINITY : Number(cursorRevision)
-  for (const { modRevision: revision, value, version, timeMs, by } of readHistory(state, key)) {
+  for (const { modRevision: revision, value, version, lease, timeMs, by } of readHistory(state, key)) {
     // This skips the earlier pages. It also skips the first of two changes in one transaction, because only
     // the second was ever visible.
     if (revision >= lastListedRevision) {
@@ -133,7 +133,8 @@ export function* listHistory(
     }
 
     const content = value === null ? { value } : showValue(value)
-    yield [`${revision}.${historyId}`, { revision, ...content, created: version === 1, timeMs, by }]
+    const change = { revision, ...content, created: version === 1, hasLease: lease !== null, timeMs, by }
+    yield [`${revision}.${historyId}`, change]
     lastListedRevision = revision
   }
 }

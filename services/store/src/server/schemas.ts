@@ -185,6 +185,10 @@ export const keyRevision = z
     value: z.string().nullable().describe('`null` for a deletion'),
     encoding,
     created: z.boolean().describe('True if the key did not exist before'),
+    hasLease: z
+      .boolean()
+      .optional()
+      .describe('True if the value had a TTL or another lease. Nodes of version 0.2 do not send this field'),
     timeMs: z.number().describe('Time of day in milliseconds since 1970'),
     by: z
       .string()
