@@ -6,15 +6,18 @@ import { formatEntryLine, toReadable } from './entry-line.ts'
 import { storePart } from './store-values.ts'
 
 /**
- * Returns whether `text` appears in the record's JSON or in its readable form, or is a key in a range that the
- * record deletes.
+ * Returns whether `text` appears in the record's JSON or in its readable form, ignoring case, or is a key in a
+ * range that the record deletes.
  */
 export function matchesText(record: LogRecord, text: string): boolean {
-  if (JSON.stringify(record).includes(text) || formatEntryLine(record).includes(text)) return true
+  const lowerCaseText = text.toLowerCase()
+  const appearsIn = (form: string): boolean => form.toLowerCase().includes(lowerCaseText)
+
+  if (appearsIn(JSON.stringify(record)) || appearsIn(formatEntryLine(record))) return true
   if (record.service !== storePart) return false
 
   const readable = toReadable(storePart, [record.input, record.detail])
-  if (JSON.stringify(readable).includes(text)) return true
+  if (appearsIn(JSON.stringify(readable))) return true
 
   const key = Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('')
   return deletesKey(record.input, record.name === 'deleteFirst', key)

@@ -43,7 +43,9 @@ const recordSearch = strict({
   text: z
     .string()
     .optional()
-    .describe('Only records that contain this text, in their JSON or as the web page shows them'),
+    .describe(
+      'Only records that contain this text, in their JSON or as the web page shows them, ignoring case',
+    ),
   renewals: z.enum(['shown', 'hidden']).default('shown').describe('Records that only keep a lease alive'),
 })
 

@@ -114,6 +114,7 @@ function searchPending<Pending extends PendingWork, Item>(
   { search, limit }: SearchOptions,
   toItem: (pending: Pending) => Item,
 ): MachineList<Item> {
+  const lowerCaseSearch = search.toLowerCase()
   const items: Item[] = []
   let examined = 0
   let decodedBytes = 0
@@ -121,7 +122,7 @@ function searchPending<Pending extends PendingWork, Item>(
   for (const candidate of candidates) {
     examined += 1
     if (examined > examinedMax) return { items, isCut: true }
-    if (!candidate.key.includes(search)) continue
+    if (!candidate.key.toLowerCase().includes(lowerCaseSearch)) continue
 
     const isFull = items.length === limit || decodedBytes > decodedBytesMax
     if (isFull) return { items, isCut: true }

@@ -130,7 +130,7 @@ test('an effect shows its attempts and its last error', async (context) => {
   const replica = context.group.node(1).replica.part('library')
 
   await replica.submit.order('ulysses')
-  const find = async () => (await list<EffectInfo>(context, 'effects', { search: 'uly' })).items[0]
+  const find = async () => (await list<EffectInfo>(context, 'effects', { search: 'ULY' })).items[0]
   equal([(await find())?.attempt, (await find())?.lastError], [0, null])
 
   replica.perform({ order: () => Promise.reject(new Error('Sold out')) })

@@ -79,7 +79,7 @@ export const machineQueries = {
   timers: define.query({
     summary: 'Lists the pending timers, soonest first',
     role: 'operator',
-    input: searchInput('Only timers whose key contains this text').prefault({}),
+    input: searchInput('Only timers whose key contains this text, ignoring case').prefault({}),
     result: timerList,
     run: (input, call) => readService(input, call, (replica) => listTimers(replica, input)),
   }),
@@ -87,7 +87,7 @@ export const machineQueries = {
   effects: define.query({
     summary: 'Lists the effects that have not finished, with their attempts and last errors',
     role: 'operator',
-    input: searchInput('Only effects whose key contains this text').prefault({}),
+    input: searchInput('Only effects whose key contains this text, ignoring case').prefault({}),
     result: effectList,
     run: (input, call) => readService(input, call, (replica) => listEffects(replica, input)),
   }),
