@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import type { Page } from 'playwright-core'
-import { is, match, not } from 'uvu/assert'
+import { equal, is, match, not } from 'uvu/assert'
 import { type BrowserSuiteContext, browserSuite, openTab } from './page.test-support.ts'
 import {
   findColumn,
@@ -116,6 +116,60 @@ playgroundTest('the CMAP form says why a value has no effect', async (page) => {
     .waitFor()
   await set('3', '700000')
   await form.getByText('Node 3 has no majority').waitFor()
+})
+
+playgroundTest('slow motion stays off after a visit to another tab, and after a reload', async (page) => {
+  await openTab(page, 'Events')
+  await page.locator('.events').waitFor()
+  await openTab(page, 'Playground')
+  is(await page.getByLabel('Slow motion').isChecked(), false)
+
+  await page.reload()
+  is(await page.getByLabel('Slow motion').isChecked(), false)
+})
+
+playgroundTest('Write works while the chosen node is down, even after a reload', async (page) => {
+  await page.getByLabel('Node that serves this page').selectOption('3')
+  await press(page, 3, 'Crash')
+  await waitForCondition(page, 3, 'crashed')
+  await page.reload()
+
+  await press(page, 1, 'Write')
+
+  await findColumn(page, 1).getByText('Committed: a majority').waitFor()
+})
+
+playgroundTest('no hint names corosync.conf, which the playground does not have', async (page) => {
+  const texts: (string | null)[] = []
+  await page.getByRole('form', { name: 'CMAP' }).getByLabel('Value').fill('0')
+  await page.keyboard.press('Enter')
+
+  for (const [tab, text] of [
+    ['Overview', 'is not used'],
+    ['Settings', 'A change applies to node 1 only'],
+  ] as const) {
+    await openTab(page, tab)
+    await page.locator('main').getByText(text).first().waitFor()
+    texts.push(await page.locator('#page').textContent())
+  }
+
+  equal(texts.join().match(/[^.]*corosync\.conf/g), null)
+})
+
+playgroundTest('a phone shows all tabs, and each log entry in full', async (page) => {
+  await page.setViewportSize({ width: 360, height: 740 })
+  await press(page, 1, 'Write')
+  await findColumn(page, 3).getByText('put written-at/node-1').waitFor()
+
+  const cutTexts = await page
+    .locator('.bar nav, .entries li')
+    .evaluateAll((elements) =>
+      elements
+        .filter((element) => element.scrollWidth > element.clientWidth)
+        .map(({ textContent }) => textContent),
+    )
+
+  equal(cutTexts, [])
 })
 
 test("the playground of a user's service sends that service's commands to one node", async ({ open }) => {

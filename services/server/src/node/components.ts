@@ -138,7 +138,7 @@ function trackStaleReads(replica: Replica): () => boolean {
 }
 
 export function createSettings(
-  { replica, log, resources }: NodeBase,
+  { options, replica, log, resources }: NodeBase,
   timeline: Timeline,
   map: LocalMap,
 ): Settings {
@@ -146,6 +146,7 @@ export function createSettings(
     replica,
     map,
     log,
+    hasConfFile: options.playgroundUrl === undefined,
     record: (level, message, facts) => timeline.record({ kind: 'settings', level, message, facts }),
   })
   return resources.adopt(settings, close)

@@ -80,10 +80,20 @@ async function readError(response: Response): Promise<string | null> {
   return body.error.message
 }
 
+/** The choice of slow motion lasts as long as the browser tab. */
+const slowStorageKey = 'quorate-slow-motion'
+
 /** Follows the playground's state: `null` until the first event and `lost` while the stream is broken. */
 export function usePlaygroundState() {
   const [state, setState] = useState<PlaygroundState | 'lost' | null>(null)
-  const [prefersSlow, setIsSlow] = useState<boolean>()
+  const [prefersSlow, setPrefersSlow] = useState<boolean | null>(() =>
+    JSON.parse(sessionStorage.getItem(slowStorageKey) ?? 'null'),
+  )
+
+  const setIsSlow = (isChosen: boolean): void => {
+    sessionStorage.setItem(slowStorageKey, JSON.stringify(isChosen))
+    setPrefersSlow(isChosen)
+  }
 
   // Without a tour, this is a developer's service, whose requests should not be slow by default.
   const hasTour = state !== null && state !== 'lost' && state.tour.length > 0

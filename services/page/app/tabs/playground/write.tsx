@@ -1,12 +1,13 @@
 // Lets the user send a write to one node of the playground, as a client would that knows no other node.
 
+import { effect } from '@preact/signals'
 import { ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { chooseNode, nodes, playgroundUrls, status } from '../../group/group.ts'
 import { navigate } from '../../shared/address.ts'
 import { formatClock } from '../../shared/format.ts'
-import { listUserServices } from '../state/machine.tsx'
+import { isUserService } from '../state/machine.tsx'
 import type { Condition } from './conditions.ts'
 import { useOutcome } from './requests.tsx'
 
@@ -14,11 +15,25 @@ interface WriteProps {
   readonly node: number
 }
 
+/** The services are remembered, because no status arrives after a reload while the chosen node is down. */
+const servicesStorageKey = 'quorate-playground-services'
+
+effect(() => {
+  if (playgroundUrls.length === 0 || status.value === null) return
+  sessionStorage.setItem(servicesStorageKey, JSON.stringify(status.value.services))
+})
+
+function listServices(): readonly string[] {
+  return status.value?.services ?? JSON.parse(sessionStorage.getItem(servicesStorageKey) ?? '[]')
+}
+
 export function Write({ node }: WriteProps): JSX.Element {
+  const services = listServices()
+
   return (
     <div class="write">
-      {status.value?.services.includes('store') && <PutButton node={node} />}
-      {listUserServices().length > 0 && <CommandButton node={node} />}
+      {services.includes('store') && <PutButton node={node} />}
+      {services.some(isUserService) && <CommandButton node={node} />}
     </div>
   )
 }

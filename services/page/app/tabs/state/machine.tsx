@@ -17,9 +17,11 @@ import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.ts
 /** These services have their own tabs. */
 const builtInServices = ['locks', 'store', 'jobs']
 
+export const isUserService = (service: string): boolean => !builtInServices.includes(service)
+
 /** Returns the group's user-defined services. */
 export function listUserServices(): readonly string[] {
-  return status.value?.services.filter((service) => !builtInServices.includes(service)) ?? []
+  return status.value?.services.filter(isUserService) ?? []
 }
 
 /** A link in the tab's menu, and the view that it opens. */

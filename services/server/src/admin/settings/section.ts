@@ -20,6 +20,9 @@ export interface SettingsHost {
   readonly map: LocalMap
   readonly log: Log | null
 
+  /** False in the playground, whose maps are not loaded from a corosync.conf. */
+  readonly hasConfFile: boolean
+
   /** Writes an event to this node's log and timeline. */
   record(level: 'info' | 'warn', message: string, facts: Readonly<Record<string, SettingValue | null>>): void
 }

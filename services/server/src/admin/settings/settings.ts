@@ -183,6 +183,8 @@ export class Settings {
 
   /** Describes the ignored keys for the node's status. */
   findProblems(): FoundProblem[] {
+    const fileFix = this.#host.hasConfFile ? '. If corosync.conf has the value, correct it there, too' : ''
+
     return this.#collectProblems().map((problem) => {
       const name = this.#toSettingName(problem.key)
       const isDeclared = this.#findSection(name) !== undefined
@@ -194,7 +196,7 @@ export class Settings {
         code: 'setting-rejected',
         subject: { kind: 'settings', name },
         message: `A value in Corosync's map is not used: ${describeProblems([problem])}`,
-        hint: `${fix} on this node. If corosync.conf has the value, correct it there, too`,
+        hint: `${fix} on this node${fileFix}`,
       }
     })
   }
