@@ -28,6 +28,38 @@ test('Release does not take the lock from a later holder', async ({ group, show 
   is((await client.get('backup')).holders[0]?.token, second.token)
 })
 
+test('Release does not promise the lock to a waiter that also needs another lock', async ({
+  group,
+  show,
+}) => {
+  await using holder = new LockClient({ urls: [group.url(1)], deadlineMs: hangLimitMs })
+  await using waiter = new LockClient({ urls: [group.url(1)], deadlineMs: hangLimitMs })
+  await holder.acquire('left')
+  const right = await holder.acquire('right')
+  const both = waiter.acquire(['left', 'right'])
+  const page = await show('locks/left')
+  await page.getByRole('heading', { name: 'Queue' }).waitFor()
+
+  await press(page, 'Release …')
+  const question = await page.getByRole('dialog').textContent()
+  await press(page, 'Release the lock')
+  await page.getByText('Nobody holds this lock.').waitFor()
+  await right.release()
+  await both
+
+  match(`${question}`, 'is first in the queue. If it asked for other locks too, it waits')
+})
+
+test('Delete warns of runs that may start while the question is open', async ({ group, show }) => {
+  const jobs = group.node(1).replica.part('jobs')
+  await jobs.submit.put({ name: 'idle', spec: { handler: 'none' }, condition: 'any', by: 'ann' })
+  const page = await show('jobs/idle')
+
+  await press(page, 'Delete …')
+
+  match(`${await page.getByRole('dialog').textContent()}`, 'Any run in progress is stopped')
+})
+
 test('Delete does not delete a job that was changed after the question', async ({ group, show }) => {
   const jobs = group.node(1).replica.part('jobs')
   const put = (description: string) =>

@@ -44,15 +44,37 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   }
 })
 
-test('Revert does not bring back an expired key, which would lose its TTL', async ({ group, show }) => {
-  const store = group.node(1).replica.part('store')
-  await putKey(store, 'brief', '1')
-  await putKey(store, 'brief', '2', 1000)
-  const page = await show('keys/brief')
+test('Revert asks for the TTL of a key that was deleted or has expired', async ({ group, show }) => {
+  const { app, replica } = group.node(1)
+  await putKey(replica.part('store'), 'expired', '1', 1000)
+  await putKey(replica.part('store'), 'deleted', '1', 3_000_000)
+  await app.inject({ method: 'DELETE', url: '/keys/deleted' })
 
-  await page.locator('.changes li').getByText('expired').waitFor()
+  for (const key of ['deleted', 'expired']) {
+    const page = await show(`keys/${key}`)
+    const dialog = page.getByRole('dialog')
+    await page.locator('.changes li').filter({ hasText: key }).getByRole('button', { name: 'Revert' }).click()
+    await dialog.locator('input:invalid').waitFor()
 
-  is(await page.locator('.changes').getByRole('button').count(), 0)
+    await dialog.getByLabel('expires after').fill('5000')
+    await dialog.getByRole('button', { name: 'Revert' }).click()
+    await page.getByText(`Reverted ${key}.`).waitFor()
+
+    const { value, expiresAtMs } = (await app.inject(`/keys/${key}`)).json()
+    equal([value, expiresAtMs > Date.now() + 4_000_000], ['1', true])
+  }
+})
+
+test('Revert to a value without a TTL removes the TTL', async ({ group, show }) => {
+  const { app, replica } = group.node(1)
+  await putKey(replica.part('store'), 'lasting', '1')
+  await putKey(replica.part('store'), 'lasting', '2', 3_000_000)
+  const page = await show('keys/lasting')
+
+  for (const _ of ['ask', 'confirm']) await page.locator('.changes li').first().getByRole('button').click()
+  await page.getByText('Reverted lasting.').waitFor()
+
+  is((await app.inject('/keys/lasting')).json().expiresAtMs, null)
 })
 
 test('an edit survives the deletion of its key', async ({ group, show }) => {

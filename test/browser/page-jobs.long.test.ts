@@ -259,4 +259,12 @@ test('in the timeline, a failure on one node covers the successes of the others'
   is(await row.getByRole('link').last().getAttribute('class'), 'failed')
 })
 
+test('the timeline blames its search, and not its time, if no job matches', async ({ show }) => {
+  const page = await show('timeline')
+
+  await page.getByRole('searchbox').fill('no such job')
+
+  await page.getByText('No job that matches the search runs in this time.').waitFor()
+})
+
 suite.run()

@@ -4,9 +4,9 @@ import { StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import type { Page } from 'playwright-core'
-import { equal, match, not } from 'uvu/assert'
+import { is, match, not } from 'uvu/assert'
 import { service as allocator } from '../../examples/ipam/v1.ts'
-import { type PageContext, pageSuite } from './page.test-support.ts'
+import { overHttp, type PageContext, pageSuite } from './page.test-support.ts'
 
 const { suite, test } = pageSuite('searches in the log of the web page')
 
@@ -35,7 +35,7 @@ test('the filter finds accented keys, and the words that the list shows', async 
   const page = await context.show('log')
   const first = 'put shop/café = crème by ann'
 
-  for (const filter of ['café', 'crème', 'by ann', 'put shop']) {
+  for (const filter of ['café', 'crème', 'by ann', 'put shop', 'CAFÉ', 'By Ann']) {
     await expectLines(page, 'no such text', [])
     await expectLines(page, filter, [first])
   }
@@ -80,17 +80,53 @@ test('the filter finds a key in a long import and in a deletion by prefix', asyn
   await page.getByText('do not name their keys').waitFor()
 })
 
-test('a key in the state shows its own history, with the values and their author', async (context) => {
+test('a key in the state shows its value after that entry, and its author', async (context) => {
   await using store = await connectAs(context, 'dana')
-  for (const value of ['Hello', 'Goodbye']) await store.put('grüße', value)
-  const page = await context.show(`log/${context.group.node(1).replica.status.applied}/store/keys/none`)
+  const indexes: number[] = []
+  const recordIndex = () => indexes.push(context.group.node(1).replica.status.applied)
+  await store.put('grüße', 'Héllo').then(recordIndex)
+  await store.put('grüße', 'Goodbye '.repeat(100)).then(recordIndex)
+  await store.delete('grüße').then(recordIndex)
+  const page = await context.show(`log/${indexes[0]}/store/keys/none`)
+  const part = page.locator('.part')
 
   await page.getByRole('treeitem', { name: 'grüße' }).click()
+  await part.getByText('Written by dana').waitFor()
+  is(await part.locator('pre').textContent(), 'Héllo')
 
-  const changes = page.locator('.part .changes li')
-  await changes.nth(1).waitFor()
-  match((await changes.first().textContent()) ?? '', 'changed by dana')
-  equal(await changes.locator('.difference').allTextContents(), ['-Hello\n+Goodbye\n', '+Hello\n'])
+  await page.getByRole('slider').fill(`${indexes[1]}`)
+  await part.getByText('Goodbye Goodbye').waitFor()
+
+  await page.getByRole('slider').fill(`${indexes[2]}`)
+  await part.getByText('did not exist after this entry').waitFor()
+})
+
+test('a search says where the log starts, and has no result until it has got there', async ({ show }) => {
+  const page = await show('overview', overHttp)
+  const searched = Promise.withResolvers<void>()
+  await page.route('**/queries/admin/log', async (route) => {
+    const isOlderPage = route.request().postDataJSON().before !== undefined
+    if (isOlderPage) await searched.promise
+
+    const result = { first: 700, last: 900, before: isOlderPage ? null : 800, records: [] }
+    await route.fulfill({ headers: { 'quorate-node': '1' }, json: { result } })
+  })
+
+  await page.getByRole('link', { name: 'Log' }).click()
+  await page.getByPlaceholder('Filter').fill('forgotten')
+  await page.getByText('Searching').waitFor()
+  searched.resolve()
+
+  await page.getByText('No entry after 700 matches the filter').waitFor()
+  await page.getByText('The log of this node starts at entry 700').waitFor()
+})
+
+test('a search of the events says that older events are not kept', async ({ show }) => {
+  const page = await show('events')
+
+  await page.getByRole('searchbox').fill('forgotten')
+
+  await page.getByText('keeps only its most recent events of each kind').waitFor()
 })
 
 test("a user's service shows the caller of a command", async ({ show }) => {

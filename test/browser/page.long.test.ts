@@ -360,7 +360,10 @@ test('a key can be selected in the state tree even if it has the same name as th
 test('an empty log is not blamed on a filter that was cleared', async ({ show }) => {
   const page = await show('overview', overHttp)
   await page.route('**/queries/admin/log', (route) =>
-    route.fulfill({ headers: { 'quorate-node': '1' }, json: { result: { records: [], before: null } } }),
+    route.fulfill({
+      headers: { 'quorate-node': '1' },
+      json: { result: { first: 0, records: [], before: null } },
+    }),
   )
 
   await page.getByRole('link', { name: 'Log' }).click()

@@ -104,3 +104,14 @@ async function openPage(
 export function openTab(page: Page, title: string): Promise<void> {
   return page.getByLabel('Tabs').getByRole('link', { name: title }).click()
 }
+
+/**
+ * Holds back the page's next command, such as `store/put`, until the returned function is called. The page must
+ * have been opened with `overHttp`.
+ */
+export async function delayCommand(page: Page, command: string): Promise<() => void> {
+  const released = Promise.withResolvers<void>()
+  await page.route(`**/commands/${command}`, (route) => released.promise.then(() => route.continue()))
+
+  return released.resolve
+}

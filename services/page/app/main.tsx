@@ -7,6 +7,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { HealthBanner } from './frame/health.tsx'
 import { IgnoredTokenBanner, TokenPrompt, UserButton } from './frame/login.tsx'
 import { ChosenNodeBanner, NodeSelector } from './frame/node-choice.tsx'
+import { ignoreRepeatedInput } from './frame/repeated-input.ts'
 import { Help, handleShortcut } from './frame/shortcuts.tsx'
 import {
   allowedPrefixes,
@@ -195,5 +196,6 @@ function Notice(): JSX.Element {
   )
 }
 
+ignoreRepeatedInput()
 followGroup()
 render(<Page />, document.getElementById('page') as HTMLElement)

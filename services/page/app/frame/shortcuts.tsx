@@ -45,7 +45,7 @@ export function handleShortcut(
   tabAddresses: readonly string[],
   openHelp: () => void,
 ): void {
-  const { key, ctrlKey, metaKey, altKey } = event
+  const { key, repeat, ctrlKey, metaKey, altKey } = event
   if (ctrlKey || metaKey || altKey || document.querySelector('dialog[open]') !== null) return
 
   // Inside the editor, `event.target` would be the host of its shadow root.
@@ -64,7 +64,7 @@ export function handleShortcut(
   } else if (key === '/') {
     document.querySelector<HTMLElement>('input[type=search]')?.focus()
     event.preventDefault()
-  } else {
+  } else if (!repeat) {
     // Tabs declare their own shortcuts by putting `data-key` on a button.
     document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.click()
   }

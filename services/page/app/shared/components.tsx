@@ -135,9 +135,7 @@ export function ConfirmDialog({ onClose, ...question }: ConfirmDialogProps): JSX
   const { run, error, isRunning } = useCommand()
   const cancel = (): void => onClose('cancelled')
 
-  const submit = async (click: MouseEvent): Promise<void> => {
-    if (isRepeatedClick(click)) return
-
+  const submit = async (): Promise<void> => {
     const succeeded = await run(command, successNotice)
     if (succeeded) onClose('done')
   }
@@ -156,11 +154,6 @@ export function ConfirmDialog({ onClose, ...question }: ConfirmDialogProps): JSX
       </footer>
     </Dialog>
   )
-}
-
-/** The second half of a double click confirms nothing, because the user has not read the question yet. */
-function isRepeatedClick({ detail: clickCount }: MouseEvent): boolean {
-  return clickCount > 1
 }
 
 interface TwoClickButtonProps {
@@ -195,13 +188,7 @@ export function TwoClickButton({
       {...buttonProps}
       aria-label={`${isArmed ? question : action} ${subject}`}
       onBlur={() => setArmed(null)}
-      onKeyDown={(event) => {
-        // Holding Enter down would click again and again.
-        if (event.repeat && event.key === 'Enter') event.preventDefault()
-      }}
-      onClick={(click) => {
-        if (isRepeatedClick(click)) return
-
+      onClick={() => {
         armed?.onConfirm()
         setArmed(isArmed ? null : { onConfirm })
       }}
@@ -249,7 +236,7 @@ function revealInvalidField({ target }: Event): void {
   if (section !== null) section.open = true
 }
 
-function isSaveShortcut({ ctrlKey, metaKey, key }: KeyboardEvent): boolean {
+export function isSaveShortcut({ ctrlKey, metaKey, key }: KeyboardEvent): boolean {
   return (ctrlKey || metaKey) && (key === 's' || key === 'Enter')
 }
 

@@ -45,6 +45,20 @@ function discard(address: string): void {
 /** The values that the user has changed in a form. A field that is `undefined` is unchanged. */
 type FieldChanges<Edits> = { readonly [Name in keyof Edits]?: Edits[Name] | undefined }
 
+/**
+ * The item that a form for new items has already created. The form stays open if the user typed while Create was
+ * pending, and then saves to this item for as long as the name stays the same.
+ */
+export interface CreatedItem {
+  readonly name: string
+  readonly revision: number
+}
+
+/** Returns the condition with which a form for new items writes `name`. */
+export function chooseCondition(name: string, created: CreatedItem | undefined): number | 'absent' {
+  return created?.name === name ? created.revision : 'absent'
+}
+
 export interface FormDraft<Edits> {
   readonly edits: FieldChanges<Edits>
 
@@ -59,8 +73,20 @@ export interface FormDraft<Edits> {
   /** Bases the edits on the current revision, which resolves a conflict. */
   rebase(): void
 
-  /** Drops the `edits` that were saved as `revision`, but keeps anything that the user has typed since. */
-  markSaved(revision?: number): void
+  /**
+   * Concludes the edit after its command has succeeded: discards the draft, and calls `leave` if the form is
+   * still on screen. If the user has typed since submitting, it keeps the whole draft and returns false.
+   *
+   * @param revision the revision that the command created, on which a remaining draft is then based
+   */
+  finish(options?: { readonly revision?: number; leave?(): void }): boolean
+
+  /**
+   * Drops the `edits` that were saved as `revision`, but keeps anything that the user has typed since.
+   *
+   * @param field the only field that was saved. Default: all fields
+   */
+  markSaved(options?: { readonly revision?: number; readonly field?: keyof Edits }): void
 
   discard(): void
 }
@@ -100,12 +126,26 @@ export function useDraft<Edits>(address: string, title: string, revision = 0): F
     drafts.value = new Map(drafts.peek()).set(address, draft)
   }
 
-  const markSaved = (savedRevision?: number): void => {
+  const markSaved: FormDraft<Edits>['markSaved'] = ({ revision: savedRevision, field } = {}) => {
     // `edits` dates from the render in which the user saved, whereas the stored draft may be newer.
     const latestFields = Object.entries(drafts.peek().get(address)?.edits ?? {})
-    const savedFields = latestFields.filter(([name, value]) => value === Reflect.get(edits, name))
+    const savedFields = latestFields
+      .filter(([name]) => field === undefined || name === field)
+      .filter(([name, value]) => value === Reflect.get(edits, name))
     const removals = Object.fromEntries(savedFields.map(([name]) => [name, undefined]))
     update(removals, savedRevision)
+  }
+
+  const finish: FormDraft<Edits>['finish'] = ({ revision: savedRevision, leave } = {}) => {
+    const latestEdits = drafts.peek().get(address)?.edits ?? edits
+    if (latestEdits !== edits) {
+      update({}, savedRevision)
+      return false
+    }
+
+    discard(address)
+    if (openForm.peek() === address) leave?.()
+    return true
   }
 
   return {
@@ -114,6 +154,7 @@ export function useDraft<Edits>(address: string, title: string, revision = 0): F
     hasConflict: baseRevision !== revision,
     edit: (changes) => update(changes),
     rebase: () => update({}, revision),
+    finish,
     markSaved,
     discard: () => discard(address),
   }

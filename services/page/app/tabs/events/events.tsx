@@ -57,7 +57,9 @@ export function Events(): JSX.Element {
       <ErrorMessage error={error} />
       <section class="panel">
         <h2>{`Since node ${status.value?.node} started, newest first`}</h2>
-        {events !== null && visibleEvents.length === 0 && <p class="empty">No event matches.</p>}
+        {events !== null && visibleEvents.length === 0 && (
+          <p class="empty">No event matches. The node keeps only its most recent events of each kind.</p>
+        )}
         <ol>
           {visibleEvents.map((event, index) => {
             const precedingEvent = visibleEvents[index + 1] ?? event

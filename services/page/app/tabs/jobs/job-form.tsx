@@ -8,7 +8,7 @@ import { allowedPrefixes, isRestricted, isUserUnknown, nodes } from '../../group
 import { useCommand, useQuery } from '../../group/hooks.ts'
 import { linkInTab, linkTo, navigate } from '../../shared/address.ts'
 import { EditConflict, EditorForm, ErrorMessage, RoleButton } from '../../shared/components.tsx'
-import { type FormDraft, useDraft } from '../../shared/drafts.tsx'
+import { type CreatedItem, chooseCondition, type FormDraft, useDraft } from '../../shared/drafts.tsx'
 import { browserTimeZone } from '../../shared/format.ts'
 import { TokenEntry } from '../../shared/token-entry.tsx'
 import {
@@ -44,8 +44,9 @@ const scheduleDefaults: Readonly<Partial<Record<ScheduleKind, FieldValues>>> = {
 }
 
 interface Edits {
-  /** Only a new job has this field. */
+  /** Only the form for a new job uses these two fields. */
   readonly name: string
+  readonly created: CreatedItem
 
   readonly inputs: FieldValues
   readonly schedule: ScheduleKind
@@ -83,7 +84,8 @@ export function NewJob({ template }: NewJobProps): JSX.Element {
   const { data } = useQuery(({ jobs }) => jobs.query.get, template === '' ? null : { job: template })
   const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
   const name = form.edits.name ?? suggestName(template)
-  const { save, error, isRunning } = useSave(form, name, 'absent', linkTo('jobs', name))
+  const condition = chooseCondition(name, form.edits.created)
+  const { save, error, isRunning } = useSave(form, name, condition, linkTo('jobs', name))
 
   const nameInput = useRef<HTMLInputElement>(null)
   useEffect(() => nameInput.current?.focus(), [])
@@ -91,13 +93,14 @@ export function NewJob({ template }: NewJobProps): JSX.Element {
   return (
     <Form
       base={data?.spec ?? { every: '1h' }}
-      form={form}
-      action="Create"
+      form={{ ...form, hasConflict: false }}
+      action={condition === 'absent' ? 'Create' : 'Save'}
       isSending={isRunning}
       saveError={
         error?.code === 'revision-mismatch' ? (
           <p class="problem" role="alert">
-            The job {name} exists already. <a href={linkTo('jobs', name, 'edit')}>Edit {name}</a>
+            The job {name} {condition === 'absent' ? 'exists already' : 'was changed since'}.{' '}
+            <a href={linkTo('jobs', name, 'edit')}>Edit {name}</a>
           </p>
         ) : (
           <ErrorMessage error={error} />
@@ -176,17 +179,18 @@ export function MissingJob({ name }: { readonly name: string }): JSX.Element {
   )
 }
 
-/** `save` stores the job if it meets the condition, and then discards the draft and shows `nextAddress`. */
+/** `save` stores the job if it meets the condition, and then shows `nextAddress` unless the user has typed on. */
 function useSave(form: FormDraft<Edits>, name: string, condition: number | 'absent', nextAddress: string) {
   const { run, error, isRunning } = useCommand()
 
   const save = async (spec: JobSpec): Promise<void> => {
-    const successNotice = condition === 'absent' ? `Created ${name}.` : `Saved ${name}.`
-    const succeeded = await run(({ jobs }) => jobs.submit.put({ job: name, spec, condition }), successNotice)
-    if (!succeeded) return
+    const onSuccess = ({ revision }: { readonly revision: number }): string => {
+      const isFinished = form.finish({ revision, leave: () => navigate(nextAddress, { replace: true }) })
+      if (!isFinished) form.edit({ created: { name, revision } })
+      return condition === 'absent' ? `Created ${name}.` : `Saved ${name}.`
+    }
 
-    form.discard()
-    navigate(nextAddress, { replace: true })
+    await run(({ jobs }) => jobs.submit.put({ job: name, spec, condition }), onSuccess)
   }
 
   return { save, error, isRunning }

@@ -92,7 +92,7 @@ function listStateTags(job: JobInfo): StateTag[] {
 }
 
 function Actions({ job }: { readonly job: JobDetails }): JSX.Element {
-  const { name, spec, revision, isPaused, runs, running } = job
+  const { name, spec, revision, isPaused } = job
   const command = useCommand()
   const [isDeleting, setIsDeleting] = useState(false)
 
@@ -140,10 +140,7 @@ function Actions({ job }: { readonly job: JobDetails }): JSX.Element {
           }}
         >
           <p>
-            {runs.length === 0
-              ? 'It has no history.'
-              : 'Its history and the output of its runs are deleted too.'}{' '}
-            {running > 0 && 'Runs in progress are stopped.'}
+            Any run in progress is stopped, and the job's history and the output of its runs are deleted too.
           </p>
           <p>To stop only its schedule, pause the job instead.</p>
         </ConfirmDialog>

@@ -82,13 +82,18 @@ export function Timeline({ refreshKey }: { readonly refreshKey: number }): JSX.E
   return (
     <>
       <JobToolbar searchLabel="Jobs whose names contain" text={text} onSearch={setText}>
-        <button type="button" aria-label="Earlier" onClick={() => setPagesBack(pagesBack + 1)}>
+        <button
+          type="button"
+          aria-label="Earlier"
+          data-repeatable
+          onClick={() => setPagesBack(pagesBack + 1)}
+        >
           ‹
         </button>
         <button type="button" disabled={pagesBack === 0} onClick={() => setPagesBack(0)}>
           Now
         </button>
-        <button type="button" aria-label="Later" onClick={() => setPagesBack(pagesBack - 1)}>
+        <button type="button" aria-label="Later" data-repeatable onClick={() => setPagesBack(pagesBack - 1)}>
           ›
         </button>
         <Select label="Time to show" titles={spanTitles} value={span} onChange={setSpan} />
@@ -99,9 +104,13 @@ export function Timeline({ refreshKey }: { readonly refreshKey: number }): JSX.E
           label="Jobs that ran or will run"
           head={renderAxis(timeWindow)}
           empty={
-            <EmptyState title="No job runs in this time">
-              Choose a longer time, or <a href="#/new-job">create a job</a> with a schedule.
-            </EmptyState>
+            text === '' ? (
+              <EmptyState title="No job runs in this time">
+                Choose a longer time, or <a href="#/new-job">create a job</a> with a schedule.
+              </EmptyState>
+            ) : (
+              'No job that matches the search runs in this time.'
+            )
           }
           items={lanes}
           keyOf={({ job }) => job}

@@ -16,11 +16,12 @@ import {
   RoleButton,
   TwoClickButton,
 } from '../../shared/components.tsx'
-import { useDraft } from '../../shared/drafts.tsx'
+import { type CreatedItem, chooseCondition, useDraft } from '../../shared/drafts.tsx'
 import { formatBytes, secondMs } from '../../shared/format.ts'
 import { RelativeTime } from '../../shared/times.tsx'
 import { ValueField } from '../../shared/value-field.tsx'
 import { formatHexDump, toBytes } from './binary.ts'
+import { TtlField, toMs, toTtlOption } from './ttl-field.tsx'
 
 interface EntryProps {
   readonly entry: KeyValue
@@ -49,8 +50,12 @@ export function MissingKey({ name, onSaved }: { readonly name: string; onSaved()
 
   const create = async (): Promise<void> => {
     const input = { key: name, value: text, condition: 'absent', ...toTtlOption(seconds) } as const
-    const succeeded = await run(({ store }) => store.submit.put(input), `Created ${name}.`)
-    if (succeeded) draft.discard()
+    const onSuccess = ({ revision }: Pick<KeyValue, 'revision'>): string => {
+      draft.finish({ revision })
+      return `Created ${name}.`
+    }
+
+    await run(({ store }) => store.submit.put(input), onSuccess)
     onSaved()
   }
 
@@ -133,7 +138,9 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
   const { run, error, isRunning } = useCommand()
 
   const isEdited = text !== entry.value
-  const target = { key, condition: isEdited ? draft.baseRevision : entry.revision }
+
+  // Renew and Delete act on the value that the page shows, even during a conflict.
+  const target = { key, condition: entry.revision }
 
   const editText = (typed: string): void => {
     // While a command is in flight, `entry.value` may be about to change, so even the same text is an edit.
@@ -144,21 +151,22 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
   const save = async (): Promise<void> => {
     const onSuccess = ({ revision }: Pick<KeyValue, 'revision'>): string => {
       setSaved({ replaces: fetched, entry: { ...entry, value: text, revision } })
-      draft.markSaved(revision)
+      draft.markSaved({ revision })
       return `Saved ${key}.`
     }
 
     const lease = seconds === undefined ? { keepLease: true } : toTtlOption(seconds)
-    await run(({ store }) => store.submit.put({ ...target, ...lease, value: text }), onSuccess)
+    const condition = isEdited ? draft.baseRevision : entry.revision
+    await run(({ store }) => store.submit.put({ key, condition, ...lease, value: text }), onSuccess)
     onSaved()
   }
 
   const renew = async (): Promise<void> => {
-    const ttlMs = toMs(Number(seconds))
+    const ttlMs = toMs(seconds ?? '')
     const succeeded = await run(({ store }) => store.submit.renew({ ...target, ttlMs }), `Renewed ${key}.`)
     if (!succeeded) return
 
-    draft.edit({ seconds: undefined })
+    draft.markSaved({ field: 'seconds' })
     onSaved()
   }
 
@@ -166,7 +174,7 @@ function useValueEditor({ entry: fetched, onSaved }: EntryProps) {
     const succeeded = await run(({ store }) => store.submit.delete(target), `Deleted ${key}.`)
     if (!succeeded) return
 
-    draft.discard()
+    draft.finish()
     onSaved()
   }
 
@@ -213,7 +221,7 @@ export function ValueEditor(props: EntryProps): JSX.Element {
           onDiscard={draft.discard}
         />
       )}
-      {!hasConflict && <ErrorMessage error={error} />}
+      <ErrorMessage error={error} />
       <footer>
         <RoleButton needs="client" type="submit" class="primary" disabled={!canSave}>
           Save
@@ -259,57 +267,25 @@ function formatSecondsLeft(expiresMs: number | null): string {
   return `${Math.max(1, Math.ceil((expiresMs - now.value) / secondMs))}`
 }
 
-const toMs = (seconds: number): number => Math.round(seconds * secondMs)
-
-/** An empty field means that the key never expires. */
-function toTtlOption(seconds: string): { ttlMs?: number } {
-  return seconds === '' ? {} : { ttlMs: toMs(Number(seconds)) }
-}
-
-interface TtlFieldProps {
-  readonly seconds: string
-  onInput(seconds: string): void
-}
-
-function TtlField({ seconds, onInput }: TtlFieldProps): JSX.Element {
-  // The countdown stops while the field has the focus, because each tick would clear the selection that the
-  // user is about to type over.
-  const [frozenSeconds, setFrozenSeconds] = useState<string | null>(null)
-
-  return (
-    <label>
-      expires after{' '}
-      <input
-        type="number"
-        min="1"
-        max="86400"
-        placeholder="never"
-        value={frozenSeconds ?? seconds}
-        onFocus={() => setFrozenSeconds(seconds)}
-        onBlur={() => setFrozenSeconds(null)}
-        onInput={({ currentTarget }) => {
-          setFrozenSeconds(null)
-          onInput(currentTarget.value)
-        }}
-      />{' '}
-      s
-    </label>
-  )
-}
-
 function suggestName(folder: string): string {
   if (mayUse('keys', folder)) return folder
   return allowedPrefixes('keys')[0] ?? ''
 }
 
+interface NewKeyEdits {
+  readonly name: string
+  readonly value: string
+  readonly seconds: string
+  readonly created: CreatedItem
+}
+
 export function NewKey({ folder }: { readonly folder: string }): JSX.Element {
-  const draft = useDraft<{ name: string; value: string; seconds: string }>(
-    linkToSubject('new-key', folder),
-    'new key',
-  )
+  const draft = useDraft<NewKeyEdits>(linkToSubject('new-key', folder), 'new key')
 
   const suggestedName = suggestName(folder)
-  const { name = suggestedName, value = '', seconds = '' } = draft.edits
+  const { name = suggestedName, value = '', seconds = '', created } = draft.edits
+  const condition = chooseCondition(name, created)
+  const isNew = condition === 'absent'
 
   // An error refers to the name that was submitted, which the user may have edited since.
   const [submittedName, setSubmittedName] = useState('')
@@ -319,13 +295,17 @@ export function NewKey({ folder }: { readonly folder: string }): JSX.Element {
   useEffect(() => nameInput.current?.focus(), [])
 
   const create = async (): Promise<void> => {
-    setSubmittedName(name)
-    const input = { key: name, value, condition: 'absent', ...toTtlOption(seconds) } as const
-    const succeeded = await run(({ store }) => store.submit.put(input), `Created ${name}.`)
-    if (!succeeded) return
+    const onSuccess = ({ revision }: Pick<KeyValue, 'revision'>): string => {
+      const isFinished = draft.finish({
+        leave: () => navigate(linkToSubject('keys', name), { replace: true }),
+      })
+      if (!isFinished) draft.edit({ created: { name, revision } })
+      return isNew ? `Created ${name}.` : `Saved ${name}.`
+    }
 
-    draft.discard()
-    navigate(linkToSubject('keys', name), { replace: true })
+    setSubmittedName(name)
+    const input = { key: name, value, condition, ...toTtlOption(seconds) }
+    await run(({ store }) => store.submit.put(input), onSuccess)
   }
 
   return (
@@ -352,7 +332,7 @@ export function NewKey({ folder }: { readonly folder: string }): JSX.Element {
       />
       {error?.code === 'revision-mismatch' ? (
         <p class="problem" role="alert">
-          The key {submittedName} exists already.{' '}
+          The key {submittedName} {submittedName === created?.name ? 'was changed since' : 'exists already'}.{' '}
           <a href={linkToSubject('keys', submittedName)}>Edit {submittedName}</a>
         </p>
       ) : (
@@ -360,7 +340,7 @@ export function NewKey({ folder }: { readonly folder: string }): JSX.Element {
       )}
       <footer>
         <button type="submit" class="primary" disabled={isRunning || name === ''}>
-          Create
+          {isNew ? 'Create' : 'Save'}
         </button>
         <TtlField seconds={seconds} onInput={(typed) => draft.edit({ seconds: typed })} />
       </footer>

@@ -1,20 +1,23 @@
 // Lists the changes to a key, newest first, and lets the user restore the value from before any of them.
 
 import type { KeyRevision } from '@quorate/client'
-import { formatHex } from '@quorate/client/internal'
+import { formatHex, isExpiry, needsTtl, planRevert, type Revert } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { useCommand, useLoader } from '../../group/hooks.ts'
-import { ErrorMessage, TwoClickButton } from '../../shared/components.tsx'
+import { Dialog, EditorForm, ErrorMessage, RoleButton, TwoClickButton } from '../../shared/components.tsx'
 import { Diff } from '../../shared/diff.tsx'
 import { formatBytes } from '../../shared/format.ts'
 import { readPages } from '../../shared/paged-rows.tsx'
 import { RelativeTime } from '../../shared/times.tsx'
 import { isBinary, toBytes } from './binary.ts'
+import { TtlField, toMs } from './ttl-field.tsx'
 
-type Content = Pick<KeyRevision, 'value' | 'encoding'>
+type Content = Revert['target']
 
 type StoredContent = Content & { readonly value: string }
+
+type ValueRevert = Revert & { readonly target: StoredContent }
 
 /** The content of a key that does not exist. */
 const absent: Content = { value: null }
@@ -27,11 +30,12 @@ interface KeyHistoryProps {
   /** The history is fetched again whenever this value changes. */
   readonly refreshKey: string
 
-  onReverted?(): void
+  onReverted(): void
 }
 
 export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): JSX.Element {
   const [visibleCount, setVisibleCount] = useState(pageSize)
+  const [revertWithoutTtl, setRevertWithoutTtl] = useState<ValueRevert | null>(null)
   const { run, error: rejection, isRunning } = useCommand()
 
   // Load one extra change, so that the oldest visible change has something to be compared with.
@@ -42,16 +46,12 @@ export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): J
 
   const changes = data.items
 
-  const restore = async ({ value, encoding }: StoredContent): Promise<void> => {
-    // The condition makes the write fail if the key has changed since the history was loaded.
-    const [latest] = changes as readonly [KeyRevision]
-    const target = { key: name, condition: latest.value === null ? 'absent' : latest.revision } as const
-    await run(
-      ({ store }) => store.submit.put({ ...target, value, encoding, keepLease: true }),
-      `Reverted ${name}.`,
-    )
+  const restore = async (revert: ValueRevert, ttlMs?: number): Promise<void> => {
+    const { value, encoding } = revert.target
+    const input = { key: name, value, encoding, ...planRevert(revert, ttlMs) }
+    await run(({ store }) => store.submit.put(input), `Reverted ${name}.`)
 
-    onReverted?.()
+    onReverted()
   }
 
   return (
@@ -65,9 +65,10 @@ export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): J
               key={change.revision}
               change={change}
               before={before}
-              current={changes[0]}
+              latest={changes[0] as KeyRevision}
               isBusy={isRunning}
               onRestore={restore}
+              onAskForTtl={setRevertWithoutTtl}
             />
           )
         })}
@@ -79,7 +80,46 @@ export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): J
       ) : (
         <p class="hint">The store keeps no {changes.length > 0 && 'earlier '}change of this key.</p>
       )}
+      {revertWithoutTtl !== null && (
+        <TtlDialog
+          name={name}
+          onConfirm={(ttlMs) => restore(revertWithoutTtl, ttlMs)}
+          onClose={() => setRevertWithoutTtl(null)}
+        />
+      )}
     </>
+  )
+}
+
+interface TtlDialogProps {
+  readonly name: string
+  onConfirm(ttlMs: number): void
+  onClose(): void
+}
+
+function TtlDialog({ name, onConfirm, onClose }: TtlDialogProps): JSX.Element {
+  const [seconds, setSeconds] = useState('')
+
+  const confirm = (): void => {
+    onConfirm(toMs(seconds))
+    onClose()
+  }
+
+  return (
+    <Dialog title={`Revert “${name}”?`} onClose={onClose}>
+      <EditorForm onSave={confirm}>
+        <p>This value had a TTL, whose length the history does not record. Give it a new one.</p>
+        <TtlField required seconds={seconds} onInput={setSeconds} />
+        <footer>
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button type="submit" class="primary">
+            Revert
+          </button>
+        </footer>
+      </EditorForm>
+    </Dialog>
   )
 }
 
@@ -89,30 +129,52 @@ interface ChangeItemProps {
   /** The content before the change; `undefined` if the store no longer has it. */
   readonly before: Content | undefined
 
-  readonly current: KeyRevision | undefined
+  readonly latest: KeyRevision
   readonly isBusy: boolean
-  onRestore(content: StoredContent): void
+  onRestore(revert: ValueRevert): void
+  onAskForTtl(revert: ValueRevert): void
 }
 
-function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemProps): JSX.Element {
-  const isAlreadyCurrent = before?.value === current?.value && before?.encoding === current?.encoding
+function ChangeItem({
+  change,
+  before,
+  latest,
+  isBusy,
+  onRestore,
+  onAskForTtl,
+}: ChangeItemProps): JSX.Element {
+  const renderButton = (revert: ValueRevert): JSX.Element => {
+    const subject = `to the state before revision ${change.revision}`
+    if (!needsTtl(revert)) {
+      return (
+        <TwoClickButton
+          action="Revert"
+          subject={subject}
+          disabled={isBusy}
+          onConfirm={() => onRestore(revert)}
+        />
+      )
+    }
 
-  // The history has no TTLs, so a key that has expired would come back for ever.
-  const canRevert = !isAlreadyCurrent && !isExpiry(current)
+    return (
+      <RoleButton
+        needs="client"
+        aria-label={`Revert ${subject}`}
+        disabled={isBusy}
+        onClick={() => onAskForTtl(revert)}
+      >
+        Revert …
+      </RoleButton>
+    )
+  }
 
   return (
     <li>
       <p>
         Revision {change.revision}: <strong>{describeChange(change)}</strong>
+        {change.hasLease && ' with a TTL'}
         {change.by !== null && ` by ${change.by}`}{' '}
-        {isStored(before) && canRevert && (
-          <TwoClickButton
-            action="Revert"
-            subject={`to the state before revision ${change.revision}`}
-            disabled={isBusy}
-            onConfirm={() => onRestore(before)}
-          />
-        )}
+        {isStored(before) && !isSameContent(before, latest) && renderButton({ latest, target: before })}
         <span class="time">
           <RelativeTime ms={change.timeMs} />
         </span>
@@ -131,8 +193,8 @@ function isStored(content: Content | undefined): content is StoredContent {
   return typeof content?.value === 'string'
 }
 
-function isExpiry(change: KeyRevision | undefined): boolean {
-  return change?.value === null && change.by === null
+function isSameContent(a: Content, b: Content): boolean {
+  return a.value === b.value && a.encoding === b.encoding && a.hasLease === b.hasLease
 }
 
 function describeChange(change: KeyRevision): string {

@@ -241,12 +241,16 @@ function Values({ values }: Pick<LockInfo, 'values'>): JSX.Element | null {
   )
 }
 
+function describeQueue([first]: readonly RequestInfo[]): string {
+  if (first === undefined) return 'Nobody waits for the lock at present.'
+  return `${describeRequester(first)} is first in the queue. If it asked for other locks too, it waits until they are all free.`
+}
+
 function ReleaseDialog({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }): JSX.Element {
   const { lock: name, holders, waiters } = lock
   const soleHolder = holders.length === 1 ? holders[0] : undefined
   const whoLoses = soleHolder ? `${describeRequester(soleHolder)} loses` : 'All holders lose'
   const token = Math.max(...holders.map((holder) => holder.token ?? 0))
-  const nextHolder = waiters[0] && describeRequester(waiters[0])
 
   return (
     <ConfirmDialog
@@ -259,7 +263,7 @@ function ReleaseDialog({ lock, onClose }: { readonly lock: LockInfo; onClose(): 
       <p>{whoLoses} this lock immediately, and all locks that were requested together with it.</p>
       <p>
         A holder's application continues as if it still had the lock, unless it checks.{' '}
-        {nextHolder === undefined ? 'Nobody waits for the lock.' : `${nextHolder} gets the lock next.`}
+        {describeQueue(waiters)}
       </p>
     </ConfirmDialog>
   )

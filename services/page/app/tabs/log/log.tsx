@@ -3,7 +3,7 @@
 // An entry holds one or more records, such as commands. The list has one row per record, whereas the address
 // and the details pane refer to a whole entry.
 
-import type { LogRecord } from '@quorate/client'
+import type { LogRecord, ServiceError } from '@quorate/client'
 import { formatEntryDetails, storePart, toReadable } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
@@ -14,7 +14,7 @@ import { EmptyState, ErrorMessage, SearchField, SplitView } from '../../shared/c
 import { useRetainedState } from '../../shared/drafts.tsx'
 import { formatClock, formatExactTime, formatFull, formatNumber } from '../../shared/format.ts'
 import { Rows } from '../../shared/rows.tsx'
-import { StateAt } from './state-tree.tsx'
+import { EntrySlider, StateAt } from './state-tree.tsx'
 import { type LogFilter, useRecords } from './use-records.ts'
 
 export function Log(): JSX.Element {
@@ -33,7 +33,7 @@ function RecordList(): JSX.Element {
   })
   const [isPaused, setIsPaused] = useState(false)
   const [pickedRecord, setPickedRecord] = useState<LogRecord>()
-  const { records, missed, error, loadOlder } = useRecords(filter, { isPaused })
+  const { records, missed, first, isComplete, error, loadOlder } = useRecords(filter, { isPaused })
   const services = status.value?.services ?? []
 
   return (
@@ -50,6 +50,11 @@ function RecordList(): JSX.Element {
         <p class="hint">
           Expiries and deletions by prefix do not name their keys. For all changes of a key, see its history
           in <a href="#/keys">Keys</a>.
+        </p>
+      )}
+      {isComplete && first > 0 && (
+        <p class="hint">
+          The log of this node starts at entry {formatNumber(first)}. Earlier entries are no longer kept.
         </p>
       )}
       {missed > 0 && (
@@ -69,15 +74,7 @@ function RecordList(): JSX.Element {
               <span class="service">Service</span>
             </span>
           }
-          empty={
-            filter.text === '' && filter.service === '' ? (
-              <EmptyState title="The log is empty">
-                Each command appears here as soon as the group applies it. Submit one in another tab.
-              </EmptyState>
-            ) : (
-              'No entry in the log matches the filter.'
-            )
-          }
+          empty={isComplete ? renderEmpty(filter, first) : describeSearch(error)}
           items={records}
           keyOf={keyOf}
           selected={findSelectedKey(records, pickedRecord)}
@@ -92,6 +89,21 @@ function RecordList(): JSX.Element {
         </Rows>
       )}
     </>
+  )
+}
+
+function describeSearch(error: ServiceError | undefined): string {
+  return error === undefined ? 'Searching older entries …' : 'The search could not be completed.'
+}
+
+function renderEmpty({ text, service }: LogFilter, first: number): JSX.Element | string {
+  const scope = first > 0 ? `after ${formatNumber(first)}` : 'in the log'
+  if (text !== '' || service !== '') return `No entry ${scope} matches the filter.`
+
+  return (
+    <EmptyState title={first > 0 ? `No command since entry ${formatNumber(first)}` : 'The log is empty'}>
+      Each command appears here as soon as the group applies it. Submit one in another tab.
+    </EmptyState>
   )
 }
 
@@ -185,16 +197,18 @@ function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
 function Entry({ index }: { readonly index: number }): JSX.Element {
   const { data } = useQuery(({ admin }) => admin.query.log, { before: index + 1, limit: 1 })
   const records = data?.records.filter((record) => record.index === index).reverse() ?? []
+  const path = route.value.slice(2)
 
   return (
     <>
       <header>
         <h2>Entry {formatNumber(index)}</h2>
       </header>
+      <EntrySlider index={index} path={path} />
       {records.map((record) => (
         <RecordDetails key={record.place} record={record} />
       ))}
-      <StateAt index={index} path={route.value.slice(2)} />
+      <StateAt index={index} path={path} />
     </>
   )
 }

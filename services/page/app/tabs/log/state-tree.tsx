@@ -6,13 +6,13 @@ import { decodeStoreKey, storePart, toReadable } from '@quorate/client/internal'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { nodes, status } from '../../group/group.ts'
-import { usePollRefreshKey, useQuery } from '../../group/hooks.ts'
-import { linkTo, linkToSubject, navigate } from '../../shared/address.ts'
+import { useQuery } from '../../group/hooks.ts'
+import { linkTo, navigate } from '../../shared/address.ts'
 import { ErrorMessage } from '../../shared/components.tsx'
 import { formatBrief, formatFull, formatNumber } from '../../shared/format.ts'
 import { Rows } from '../../shared/rows.tsx'
 import { StateChanges } from '../../shared/state-changes.tsx'
-import { KeyHistory } from '../keys/key-history.tsx'
+import { KeyAtEntry } from './key-at-entry.tsx'
 
 /** A part of the state after a log entry. An empty path means the whole state. */
 interface StateLocation {
@@ -25,16 +25,16 @@ export function StateAt({ index, path }: StateLocation): JSX.Element {
 
   return (
     <>
-      <EntrySlider index={index} path={path} />
+      <h3>State after this entry</h3>
       <StateTree index={index} path={path} />
-      {storeKey !== null && <StoreKeyDetails key={storeKey} name={storeKey} />}
+      {storeKey !== null && <KeyAtEntry index={index} name={storeKey} row={path[2] as string} />}
       {storeKey === null && path.length > 0 && <PartDetails key={toPathId(path)} index={index} path={path} />}
     </>
   )
 }
 
-/** Selects the entry whose state is shown. */
-function EntrySlider({ index, path }: StateLocation): JSX.Element {
+/** Selects the entry to show. It stands above everything whose height depends on the entry, so that it stays put. */
+export function EntrySlider({ index, path }: StateLocation): JSX.Element {
   const report = status.value
   const lastIndex = report?.nodes.find(({ node }) => node === report.node)?.applied ?? index
   const firstIndex = report?.first ?? index
@@ -47,10 +47,10 @@ function EntrySlider({ index, path }: StateLocation): JSX.Element {
 
   return (
     <div class="timeline">
-      <h3>State after this entry</h3>
       <button
         type="button"
         aria-label="Entry before"
+        data-repeatable
         disabled={index <= firstIndex}
         onClick={() => goTo(index - 1)}
       >
@@ -68,6 +68,7 @@ function EntrySlider({ index, path }: StateLocation): JSX.Element {
       <button
         type="button"
         aria-label="Entry after"
+        data-repeatable
         disabled={index >= lastIndex}
         onClick={() => goTo(index + 1)}
       >
@@ -283,20 +284,6 @@ function describeRow({ kind, size, preview, isOpen, path }: StateRow): string {
 function toReadablePart(path: readonly string[], value: unknown): unknown {
   const name = path.at(-1) === 'key' || path.at(-1) === 'value' ? 'value' : 'part'
   return Reflect.get(toReadable(path[0] ?? null, { [name]: value }) as object, name)
-}
-
-function StoreKeyDetails({ name }: { readonly name: string }): JSX.Element {
-  const refreshKey = usePollRefreshKey()
-
-  return (
-    <section class="part">
-      <h3>
-        <a href={linkToSubject('keys', name)}>{name}</a>
-      </h3>
-      <h4>History until now</h4>
-      <KeyHistory name={name} refreshKey={`${refreshKey}`} />
-    </section>
-  )
 }
 
 /** One part of the state, and the entries that changed it. */

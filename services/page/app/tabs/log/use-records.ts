@@ -4,7 +4,7 @@
 // they are applied, and further queries add older pages at the bottom as the user scrolls. The node filters
 // the queries, whereas the stream is filtered here.
 
-import type { LogRecord, ServiceError } from '@quorate/client'
+import type { LogPage, LogRecord, ServiceError } from '@quorate/client'
 import { isRenewal, matchesText } from '@quorate/client/internal'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { nodes } from '../../group/group.ts'
@@ -32,6 +32,12 @@ interface LiveRecords {
   /** Number of entries that the stream left out. */
   readonly missed: number
 
+  /** The node's log starts after this entry. */
+  readonly first: number
+
+  /** True once the list reaches back to the start of the log. */
+  readonly isComplete: boolean
+
   readonly error: ServiceError | undefined
   loadOlder(): void
 }
@@ -50,6 +56,9 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
   const [missed, setMissed] = useState(0)
   const { data: newestPage, error } = useQuery(({ admin }) => admin.query.log, toInput(filter), reloadCount)
   const [records, setRecords] = useState<readonly LogRecord[]>()
+  const [isComplete, setIsComplete] = useState(false)
+  const [first, setFirst] = useState(0)
+  const [olderError, setOlderError] = useState<ServiceError>()
   const cursorRef = useRef<Cursor>({ before: null })
 
   // Only the current stream's records are kept, because those of earlier streams may no longer be in the log.
@@ -67,7 +76,14 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
     if (oldestIndex === undefined) return list
 
     cursorRef.current = { before: oldestIndex }
+    setIsComplete(false)
     return list.filter(({ index }) => index >= oldestIndex)
+  }
+
+  const recordReach = (page: LogPage): void => {
+    setFirst(page.first)
+    setIsComplete(page.before === null)
+    setOlderError(undefined)
   }
 
   const loadOlder = async (): Promise<void> => {
@@ -79,15 +95,19 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
       cursor.before = null
 
       const input = { ...toInput(filter), before }
-      const page = await nodes.query(({ admin }) => admin.query.log, input).catch(() => null)
+      const page = await nodes
+        .query(({ admin }) => admin.query.log, input)
+        .catch((failure: ServiceError) => failure)
       if (cursorRef.current !== cursor) return
-      if (page === null) {
+      if (page instanceof Error) {
         // Restore the cursor so that a later call can retry.
         cursor.before = before
+        setOlderError(page)
         return
       }
 
       cursor.before = page.before
+      recordReach(page)
       setRecords((previous = []) => [...previous, ...page.records])
       if (page.records.length > 0) return
     }
@@ -97,6 +117,7 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
     if (newestPage === undefined) return
 
     cursorRef.current = { before: newestPage.before }
+    recordReach(newestPage)
 
     // The stream may already have delivered records that are newer than this page.
     setRecords(prependNewer(applyFilter(filter, streamed.current), newestPage.records))
@@ -125,7 +146,7 @@ export function useRecords(filter: LogFilter, { isPaused }: { readonly isPaused:
     },
   )
 
-  return { records, missed, error, loadOlder }
+  return { records, missed, first, isComplete, error: error ?? olderError, loadOlder }
 }
 
 function toInput({ text, service, renewals }: LogFilter) {

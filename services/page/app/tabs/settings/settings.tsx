@@ -6,7 +6,7 @@ import { findUnitOfName } from '@quorate/client/internal'
 import { describeSource } from '@quorate/client/internal/shared'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { nodes, notice, now } from '../../group/group.ts'
+import { nodes, notice, now, playgroundUrls } from '../../group/group.ts'
 import { useCommand, useLastData, useQuery } from '../../group/hooks.ts'
 import type { Call } from '../../group/requests.ts'
 import { linkTo, navigate, route } from '../../shared/address.ts'
@@ -101,7 +101,9 @@ function isChanged({ source, rejection }: Setting): boolean {
 
 function describeScope({ node }: Setting): string {
   if (node === null) return 'A change applies to all nodes immediately, and survives restarts.'
-  return `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
+
+  const scope = `A change applies to node ${node} only, until its Corosync restarts.`
+  return playgroundUrls.length > 0 ? scope : `${scope} To keep it, put it into corosync.conf.`
 }
 
 interface SectionProps {
@@ -222,7 +224,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
 
   const send = async (command: Call<Setting>): Promise<void> => {
     const succeeded = await run(command, (saved) => describeSaved(name, saved), pinnedUrl)
-    if (succeeded) discardAndClose()
+    if (succeeded) draft.finish({ leave: onClose })
   }
 
   const save = (): unknown => send(({ admin }) => admin.submit.setSetting({ ...target, value }))
