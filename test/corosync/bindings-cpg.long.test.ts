@@ -181,6 +181,19 @@ test('a dispatch from within a handler is rejected, because it would repeat the 
   equal(transcript(one, 'nested', joinEventCount), ['once', 'CS_ERR_BAD_OPERATION'])
 })
 
+test('a handler cannot dispatch another connection, which keeps its events for later', async () => {
+  for (const name of ['outer', 'inner']) await joinGroup(one, name, { autoDispatch: false })
+  await one.call('dispatchOn', 'outer', 'once', 'inner')
+  await one.call('mcast', 'inner', 'later')
+  await one.call('mcast', 'outer', 'once')
+
+  while (transcript(one, 'outer', joinEventCount).length < 2) await one.call('dispatch', 'outer', 'ALL')
+  while (transcript(one, 'inner', joinEventCount).length < 1) await one.call('dispatch', 'inner', 'ALL')
+
+  equal(transcript(one, 'outer', joinEventCount), ['once', 'CS_ERR_BAD_OPERATION'])
+  equal(transcript(one, 'inner', joinEventCount), ['later'])
+})
+
 test('an error thrown by Cpg reaches the test with its name and message', async () => {
   const error = await failureOf(one.call('members', 'step', ''))
   is(error.name, 'QuorateError')

@@ -9,18 +9,18 @@ interface Dispatch {
   readonly receiver: unknown
 }
 
-/** The innermost dispatch in progress. Dispatches nest if a callback dispatches another handle. */
+/** The dispatch in progress on this thread. Dispatches never nest: see `Handle.dispatch`. */
 let currentDispatch: Dispatch | undefined
 
-/** Starts routing callbacks to `dispatch`. Returns the outer dispatch, to be passed to `leaveDispatch`. */
-export function enterDispatch(dispatch: Dispatch): Dispatch | undefined {
-  const outerDispatch = currentDispatch
+export const isDispatching = (): boolean => currentDispatch !== undefined
+
+/** Starts routing callbacks to `dispatch`. */
+export function enterDispatch(dispatch: Dispatch): void {
   currentDispatch = dispatch
-  return outerDispatch
 }
 
-export function leaveDispatch(outerDispatch: Dispatch | undefined): void {
-  currentDispatch = outerDispatch
+export function leaveDispatch(): void {
+  currentDispatch = undefined
 }
 
 /**

@@ -8,7 +8,7 @@
 // The comments cite libcpg's man pages, but the other libraries have equivalent functions.
 
 import { checkObject, checkType, lookUp, rejectArgument } from './arguments.ts'
-import { enterDispatch, leaveDispatch } from './callbacks.ts'
+import { enterDispatch, isDispatching, leaveDispatch } from './callbacks.ts'
 import { CorosyncError, checkStatus, type StatusCode, statusCode, statuses } from './errors.ts'
 import { freeAtWorkerExit, interruptAtExit } from './exit-hooks.ts'
 import { freeHandle, readDescriptor } from './handle-lifetime.ts'
@@ -187,7 +187,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
    *
    * @returns false only if `ONE_NONBLOCKING` found no event
    * @throws {CorosyncError} `CS_ERR_LIBRARY` if the daemon has died; `CS_ERR_BAD_OPERATION` if called from
-   * one of this handle's own handlers; `CLOSED`
+   * a handler of any connection; `CLOSED`
    */
   dispatch(flag: DispatchFlag): boolean {
     // This lookup serves only to throw if the flag is unknown.
@@ -287,7 +287,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
    */
   #dispatchOnce(flag: DispatchFlag): number {
     const { library, handle, skippedStatus } = this.#options
-    const outerDispatch = enterDispatch({ handle: this, receiver: this.receiver })
+    enterDispatch({ handle: this, receiver: this.receiver })
     this.#dispatchInProgress = flag
 
     try {
@@ -296,7 +296,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
       return wasSkipped ? statuses.CS_OK : status
     } finally {
       this.#dispatchInProgress = undefined
-      leaveDispatch(outerDispatch)
+      leaveDispatch()
     }
   }
 
@@ -313,13 +313,15 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     }
   }
 
-  /** Dispatching is not reentrant, because the libraries remove an event only after its callback returns. */
+  /**
+   * Dispatches cannot nest. Each needs 1 MiB of koffi's 2 MiB of stack, so a second one would crash the process.
+   * On the same handle, it would also get the same event again.
+   */
   #requireNotDispatching(): void {
-    if (this.#dispatchInProgress === undefined) return
+    if (!isDispatching()) return
 
     const hint =
-      'A handler of this connection is still running, and its event would be delivered again. ' +
-      'Call dispatch after it has returned.'
+      'A handler of this or another connection is still running. Call dispatch after it has returned.'
     throw new CorosyncError('CS_ERR_BAD_OPERATION', this.#dispatchName, hint)
   }
 }

@@ -158,9 +158,9 @@ const cpgOperations = {
     reactions.set(`${name} ${text}`, () => void handle(name).close())
   },
 
-  /** Dispatches from within the delivery of `text`, and reports the outcome as an event's `type`. */
-  dispatchOn(name: string, text: string) {
-    const dispatch = (): unknown => resultOrErrorCode(() => handle(name).dispatch('ALL'))
+  /** Dispatches `target` during the delivery of `text`, and reports the outcome as an event's `type`. */
+  dispatchOn(name: string, text: string, target = name) {
+    const dispatch = (): unknown => resultOrErrorCode(() => handle(target).dispatch('ALL'))
     reactions.set(`${name} ${text}`, () => report({ type: dispatch(), name }))
   },
 
