@@ -2,7 +2,7 @@
 // was used, while a `Rejection` is the machine's own decision to turn a command down.
 
 import { inspect } from 'node:util'
-import { reasonOf, recognizeCopies } from '@quorate/util'
+import { recognizeCopies, summaryOf } from '@quorate/util'
 import { isError } from './realms.ts'
 
 /**
@@ -195,7 +195,7 @@ export function runIsolated(callback: () => void): void {
 export function messageOf(thrown: unknown): string {
   if (isError(thrown)) {
     if (typeof thrown.message !== 'string') return 'an error whose message is not text'
-    return thrown.message || reasonOf(thrown)
+    return summaryOf(thrown)
   }
 
   if (typeof thrown === 'object') return inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })

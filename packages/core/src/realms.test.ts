@@ -89,6 +89,10 @@ test('a rejected promise as a result does not end the process', async () => {
 
 test('errors are recognized', () => {
   is(messageOf(foreign('new TypeError("wrong")')), 'wrong')
+  is(
+    messageOf(foreign('new SuppressedError(new Error("late"), new Error("first"), "Hidden")')),
+    'first, late',
+  )
   is(isDeterministic(foreign('new RangeError("Maximum call stack size exceeded")')), false)
 })
 

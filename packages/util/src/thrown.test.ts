@@ -7,11 +7,15 @@ const cyclic = new Error('again')
 cyclic.cause = cyclic
 const revoked = Proxy.revocable({}, {})
 revoked.revoke()
+const suppressed = new SuppressedError(new Error('close failed'), new Error('no paper'), 'Suppressed')
 
 const reasons: readonly (readonly [thrown: unknown, reason: string])[] = [
   [connectError, 'refused ::1, refused 127.0.0.1'],
   [new TypeError('fetch failed', { cause: connectError }), 'fetch failed: refused ::1, refused 127.0.0.1'],
   [new Error('Cannot print (no paper)', { cause: new Error('no paper') }), 'Cannot print (no paper)'],
+  [suppressed, 'no paper, close failed'],
+  [new SuppressedError('disk full', suppressed), 'no paper, close failed, disk full'],
+  [new Error('Cannot print', { cause: suppressed }), 'Cannot print: no paper, close failed'],
   [new RangeError(), 'RangeError'],
   [cyclic, 'again'],
   ['a string', 'a string'],

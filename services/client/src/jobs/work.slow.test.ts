@@ -283,6 +283,27 @@ test('a failed handler reports its reason, and its output ends with the stack an
   match(lastRequest.output, /^Hello\nAggregateError\n +at .*greet.*Caused by: Error: refused ::1/s)
 })
 
+test('if a handler and its disposal both fail, the run reports both errors', async () => {
+  const stop = new AbortController()
+  let lastRequest = { message: '', output: '' }
+
+  await perform({
+    stop,
+    async greet() {
+      await using _ = { [Symbol.asyncDispose]: () => Promise.reject(new Error('close failed')) }
+      stop.abort()
+      throw new Error('no paper')
+    },
+    async respond(request, response) {
+      lastRequest = JSON.parse(await text(request))
+      response.end(formatLease(60_000))
+    },
+  })
+
+  is(lastRequest.message, 'no paper, close failed')
+  match(lastRequest.output, /Error: no paper\n +at .*greet.*Error: close failed\n +at /s)
+})
+
 test('a handler that ignores its signal causes a warning, which is also in the output', async () => {
   const stop = new AbortController()
   const warnings: string[] = []

@@ -133,7 +133,7 @@ class Runner {
       } catch (error) {
         // Only a rejection fails the run. Any other error means an outage, after which the run can restart.
         if (error instanceof Rejection) throw error
-        return lostResult((error as Error).message)
+        return lostResult(reasonOf(error))
       }
       if (lock === null) return lockBusyResult(this.#nodeid)
     }

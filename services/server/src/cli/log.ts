@@ -2,7 +2,7 @@
 // the systemd journal, each line also carries its syslog priority.
 
 import { type Logger, pino } from 'pino'
-import { createLog, openOutput } from '../overload/log-limits.ts'
+import { createLog, openOutput, serializers } from '../overload/log-limits.ts'
 import { formatFor, plain } from './command-line/text.ts'
 import { isJournal } from './host/journal.ts'
 
@@ -38,7 +38,7 @@ export async function openLog(format?: LogFormat): Promise<Logger> {
 
 function createFormattedLog(formatLine: LineFormatter): Logger {
   const output = openOutput()
-  return pino({}, { write: (line) => void output.write(formatLine(line)) })
+  return pino({ serializers }, { write: (line) => void output.write(formatLine(line)) })
 }
 
 async function loadTextFormatter(): Promise<LineFormatter> {

@@ -7,6 +7,7 @@
 import { once } from 'node:events'
 import { type Machine, QuorateError } from '@quorate/core'
 import { trapModules } from '@quorate/core/internal'
+import { summaryOf } from '@quorate/util'
 import type { Logger } from 'pino'
 import { isLoopback } from '../adapters/http/listen.ts'
 import { Tls } from '../adapters/tls/files.ts'
@@ -22,6 +23,7 @@ import {
   CliError,
   type Command,
   createCli,
+  findFirstError,
   InvalidArgumentError,
   Option,
   openProcessIo,
@@ -352,8 +354,9 @@ async function runNodeProcess<M extends Machine, Own>(
     if (!isJournal()) throw error
 
     // `doctor` looks for the last line with error priority, and only lines from the log have a priority.
-    log.error((error as Error).message)
-    throw new CliError(error instanceof CliError ? error.exitCode : exitCodes.failure)
+    log.error(summaryOf(error as Error))
+    const firstError = findFirstError(error)
+    throw new CliError(firstError instanceof CliError ? firstError.exitCode : exitCodes.failure)
   }
 }
 

@@ -2,7 +2,7 @@
 // older lines, including the audit log.
 
 import { inspect } from 'node:util'
-import { reasonOf } from '@quorate/client/base'
+import { stackOf, summaryOf } from '@quorate/util'
 import {
   type BaseLogger,
   type Bindings,
@@ -12,6 +12,7 @@ import {
   type Logger,
   type LoggerOptions,
   pino,
+  stdSerializers,
 } from 'pino'
 
 /** A pino-compatible logger. */
@@ -59,7 +60,7 @@ export function limitErrors(log: Log): Log {
     if (subject instanceof Error) {
       // An error may quote an entire request.
       const stack = truncate(inspect(subject))
-      const message = rest[0] ?? (subject.message || reasonOf(subject))
+      const message = rest[0] ?? summaryOf(subject)
       log[level]({ err: { stack } }, truncate(message))
     } else {
       log[level](subject, ...rest)
@@ -90,4 +91,12 @@ const stdoutFd = 1
  */
 export const openOutput = (): DestinationStream => destination({ dest: stdoutFd, sync: true })
 
-export const createLog = (options: LoggerOptions = {}): Logger => pino(options, openOutput())
+/** pino's own serializer omits the errors inside a `SuppressedError`. */
+export const serializers = {
+  err(error: unknown): unknown {
+    return error instanceof Error ? { ...stdSerializers.err(error), stack: stackOf(error) } : error
+  },
+}
+
+export const createLog = (options: LoggerOptions = {}): Logger =>
+  pino({ serializers, ...options }, openOutput())

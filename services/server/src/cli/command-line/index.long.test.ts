@@ -43,12 +43,12 @@ async function run(...args: string[]) {
   return { code, ...printed, received }
 }
 
-test('a failing cleanup does not hide the first error', async () => {
+test('a failing cleanup is reported after the first error', async () => {
   const { code, err } = await run('untidy')
 
   // Exit code 2 belongs to the `UsageError`, whereas the cleanup's error would give 1.
   is(code, 2)
-  match(err, 'too messy')
+  match(err, /too messy.*The cleanup has failed\./s)
 })
 
 test('arguments and options are parsed into their types', async () => {

@@ -4,6 +4,7 @@
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
+import { isSuppressedError, reasonOf } from '@quorate/util'
 import { exitCodeForSignal, exitCodes } from './exit-codes.ts'
 import type { Io } from './io.ts'
 import { print } from './text.ts'
@@ -86,7 +87,7 @@ export async function runWithIo(cli: AnyCommand, args: readonly string[], io: Io
  * its cleanup fail. Returns any other error unchanged.
  */
 export function findFirstError(error: unknown): unknown {
-  return error instanceof Error && 'suppressed' in error ? findFirstError(error.suppressed) : error
+  return isSuppressedError(error) ? findFirstError(error.suppressed) : error
 }
 
 /**
@@ -117,12 +118,20 @@ export async function runCli(
     await cli.parseAsync([...args], { from: 'user' })
     return exitCodes.success
   } catch (error) {
-    return reportError(findFirstError(error), activeCommand, err)
+    return reportError(error, activeCommand, err)
   }
 }
 
 /** Prints an error and returns its exit code. Rethrows any other value, such as the name of a signal. */
 function reportError(error: unknown, command: AnyCommand, printError: CliOutput['err']): number {
+  if (isSuppressedError(error)) {
+    try {
+      return reportError(error.suppressed, command, printError)
+    } finally {
+      printError(`The cleanup has failed, too: ${reasonOf(error.error)}\n`)
+    }
+  }
+
   // Commander has already printed its message. It also throws after `--help`, with exit code 0.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.success : exitCodes.usage
 
