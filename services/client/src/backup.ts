@@ -1,8 +1,9 @@
 // Downloads a backup of a running group.
 
-import { checkSignalOption, throwIfAborted } from './base/abort.ts'
+import { throwIfAborted } from './base/abort.ts'
 import { errorOf, ServiceError } from './base/errors.ts'
-import { type ClientOptions, Nodes } from './base/nodes.ts'
+import { type ClientOptions, clientOptionNames, Nodes } from './base/nodes.ts'
+import { checkOptions } from './base/options.ts'
 
 export interface BackupOptions extends ClientOptions {
   /** Aborts the download, which then throws the signal's reason. */
@@ -19,9 +20,9 @@ export interface BackupOptions extends ClientOptions {
  * @throws {TypeError} if a URL is invalid, or would expose the token (see `allowTokenOverHttp`)
  */
 export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
-  checkSignalOption(options)
-  const { urls, signal } = options
-  const nodes = new Nodes(urls, options)
+  checkOptions(options, { ...clientOptionNames, signal: true })
+  const { urls, signal, ...nodesOptions } = options
+  const nodes = new Nodes(urls, nodesOptions)
 
   try {
     const response = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })

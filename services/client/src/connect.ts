@@ -14,7 +14,8 @@ import {
   type ServiceTypes,
 } from './base/calls.ts'
 import { Login, type TokenSource } from './base/login.ts'
-import { Nodes, type NodesOptions } from './base/nodes.ts'
+import { clientOptionNames, Nodes, type NodesOptions } from './base/nodes.ts'
+import { checkNoOptions, checkOptions } from './base/options.ts'
 import type { Live, LiveResult } from './base/streams/live.ts'
 import { LiveValues } from './base/streams/live-values.ts'
 import type { Stream, StreamOptions, WatchOptions } from './base/streams/watches.ts'
@@ -189,8 +190,12 @@ const defaultDeadlineMs = 30_000
  */
 export function connect<Service extends TypedService>(
   urls: string | readonly string[],
-  { namespace, ...options }: ConnectOptions = {},
+  connectOptions: ConnectOptions = {},
 ): Connection<Service> {
+  const names = { ...clientOptionNames, namespace: true } as const
+  checkOptions(connectOptions, names)
+  const { namespace, ...options } = connectOptions
+
   const login = new Login(
     (token) => new Nodes([urls].flat(), { ...options, token }, defaultDeadlineMs),
     options.token,
@@ -242,6 +247,9 @@ export function connectThrough<Types extends Operations>(
   return createClient({ nodes }, namespace, options)
 }
 
+/** `ServiceCalls` cannot check these names, because our own clients also pass it retry options. */
+const queryOptionNames = { signal: true, stale: true, holdMs: true } as const
+
 function createClient<Types extends Operations>(
   login: Pick<Login, 'nodes'>,
   namespace: string | undefined,
@@ -257,10 +265,19 @@ function createClient<Types extends Operations>(
   const client = {
     [Symbol.toStringTag]: 'ServiceClient',
     submit: createMethods((...args) => bindCalls().submit(...args)),
-    query: createMethods((...args) => bindCalls().query(...args)),
-    list: createMethods((...args) => bindCalls().list(...args)),
+    query: createMethods(async (name, input, queryOptions: QueryOptions = {}) => {
+      checkOptions(queryOptions, queryOptionNames)
+      return bindCalls().query(name, input, queryOptions)
+    }),
+    list: createMethods((name, input, queryOptions: QueryOptions = {}) => {
+      checkOptions(queryOptions, queryOptionNames)
+      return bindCalls().list(name, input, queryOptions)
+    }),
     watch: createMethods((...args) => bindCalls().watch(...args)),
-    live: createMethods((name, input) => bindCalls().live(name, input)),
+    live: createMethods((name, input, extra) => {
+      checkNoOptions([extra])
+      return bindCalls().live(name, input)
+    }),
     events: (streamOptions?: StreamOptions) => bindCalls().events(streamOptions),
     isRejection: (error: unknown, code?: string): error is never =>
       error instanceof ServiceRejection && error.code === (code ?? error.code),

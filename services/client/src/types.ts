@@ -18,6 +18,7 @@ export interface AdminOperations {
             readonly locks?: readonly string[] | undefined
           }
         | undefined
+      readonly allowLongerNames?: boolean | undefined
       readonly ttlMs?: number | undefined
     }): IdentityInfo
     /** Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity. */
@@ -54,6 +55,7 @@ export interface AdminOperations {
             readonly locks?: readonly string[] | undefined
           }
         | undefined
+      readonly allowLongerNames?: boolean | undefined
       readonly ttlMs?: number | undefined
     }): {
       readonly name: string
@@ -397,6 +399,7 @@ export interface StoreOperations {
     /** Lists the keys that start with a prefix, sorted by their bytes. */
     list(input: {
       readonly prefix?: string | undefined
+      readonly exact?: boolean | undefined
       readonly cursor?: string | undefined
       readonly limit?: number | undefined
     }): KeyPage
@@ -426,6 +429,7 @@ export interface StoreOperations {
     /** Reports the current keys with a prefix, and then their changes. No transaction is split. */
     changes(input: {
       readonly prefix?: string | undefined
+      readonly exact?: boolean | undefined
       readonly after?: number | undefined
       readonly historyId?: string | undefined
     }): readonly KeyChange[]
@@ -1134,6 +1138,8 @@ export interface LockInfo {
   readonly waiting: number
   /** Cluster time until which the lock is blocked after a holder has lost its session; otherwise 0. */
   readonly delayedUntilMs: number
+  /** Highest fencing token of all holders, which `forceRelease` takes; `null` if there are none. */
+  readonly highestToken: number | null
   /** Named values, which stay after the release. */
   readonly values: Readonly<Record<string, string>>
   /** The first holders, sorted by session and owner. */

@@ -3,6 +3,7 @@
 // that the caller did not ask for.
 
 import { ServiceError } from './errors.ts'
+import { type Codec, depthMax, isPlainObject, plainJson } from './values.ts'
 
 /** Longer strings are truncated in error messages. */
 const quotedLengthMax = 100
@@ -29,34 +30,77 @@ function describeValue(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'function') return 'a function'
   if (typeof value !== 'object' || value === null) return String(value)
-  return Array.isArray(value) ? 'a list' : 'an object'
+  if (Array.isArray(value)) return 'a list'
+  return isPlainObject(value) ? 'an object' : `an instance of ${value.constructor?.name}`
 }
 
 /**
- * Encodes a value as JSON.
+ * Encodes a value as JSON. An object with `toJSON`, such as a Date, chooses its own form.
  *
- * @throws {ServiceError} `bad-request` if it contains NaN, an infinite number or the key `__proto__`
- * @throws {TypeError} if it contains a cycle or a bigint
+ * @throws {ServiceError} `bad-request` if any other part of it fails `checkExactJson`
  */
 export function encodeJson(value: unknown): string {
-  // Stringify first, because that throws on a cycle, which the check would follow forever.
-  const json = JSON.stringify(value)
-  checkEncodable(value, [])
-  return json
+  checkJson(value, [], true)
+  return JSON.stringify(value)
 }
 
-function checkEncodable(value: unknown, path: readonly string[]): void {
-  if (typeof value === 'number' && !Number.isFinite(value)) {
-    throwInvalidField(path.join('.'), 'be a finite number', value)
-  }
-  if (typeof value !== 'object' || value === null || 'toJSON' in value) return
+/**
+ * Checks that JSON carries a value unchanged, except that it omits fields that are `undefined`.
+ *
+ * @throws {ServiceError} `bad-request` if it contains, for example, NaN, a Set, a Date, the key `__proto__` or
+ * a cycle
+ */
+export function checkExactJson(value: unknown): void {
+  checkJson(value, [], false)
+}
 
-  for (const [key, child] of Object.entries(value)) {
+/** Plain JSON that rejects an input instead of converting it, so that bytes never turn into a string. */
+export const exactJson: Codec = {
+  ...plainJson,
+  encode(value) {
+    checkExactJson(value)
+    return value
+  },
+}
+
+const jsonRule =
+  'be a string, a number, a boolean, null, an array or a plain object, because it is sent as JSON'
+
+/** @param path the keys that lead to `value`, for error messages */
+function checkJson(value: unknown, path: string[], allowsToJson: boolean): void {
+  if (value === undefined || value === null || typeof value === 'string' || typeof value === 'boolean') return
+
+  if (typeof value === 'number') {
+    if (!Number.isFinite(value)) throwInvalidField(nameField(path), 'be a finite number', value)
+    return
+  }
+
+  if (typeof value !== 'object') throwInvalidField(nameField(path), jsonRule, value)
+  if (allowsToJson && typeof Reflect.get(value, 'toJSON') === 'function') return
+
+  const isArray = Array.isArray(value)
+  if (!isArray && !isPlainObject(value)) throwInvalidField(nameField(path), jsonRule, value)
+  if (path.length === depthMax) {
+    throwInvalidField(
+      nameField(path.slice(0, 1)),
+      `have at most ${depthMax} levels, and no circular reference`,
+      value,
+    )
+  }
+
+  for (const [key, child] of isArray ? value.entries() : Object.entries(value)) {
     // Many parsers lose this key, so the service rejects the whole body.
-    if (key === '__proto__') throwInvalidField(path.join('.') || 'A name', 'have no key __proto__', value)
-    checkEncodable(child, [...path, key])
+    if (key === '__proto__') throwInvalidField(nameField(path), 'have no key __proto__', value)
+
+    path.push(`${key}`)
+    // JSON would turn this item into null.
+    if (isArray && child === undefined) throwInvalidField(nameField(path), jsonRule, child)
+    checkJson(child, path, allowsToJson)
+    path.pop()
   }
 }
+
+const nameField = (path: readonly string[]): string => path.join('.') || 'The value'
 
 /**
  * Validates a duration that the client uses for its own timers.

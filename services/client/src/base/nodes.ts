@@ -4,12 +4,14 @@
 // must therefore either be safe to apply twice or go through `ExactlyOnce`. Rule numbers such as C4.8 refer
 // to docs/internals/calls.md.
 
+import type { OptionNames } from '@quorate/util'
 import { checkSignalOption } from './abort.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
 import type { FailureKind } from './channels/transport.ts'
 import { Credentials } from './credentials.ts'
 import { checkDuration } from './encode.ts'
 import { ServiceError, type ServiceErrorOptions } from './errors.ts'
+import { checkOptions } from './options.ts'
 import type { Request } from './request.ts'
 import { type FinalResponse, type NextRequest, RetryLoop, type RetryOptions } from './retry/loop.ts'
 import { type Policy, policies } from './retry/policies.ts'
@@ -44,6 +46,25 @@ export interface NodesOptions extends NodeOptions {
 
   /** Called with a human-readable message when a request has had no response for five seconds. */
   readonly onWait?: ((message: string) => void) | undefined
+}
+
+/** Calls that take the URLs as an argument accept `urls` too, so that one object can serve all clients. */
+export const clientOptionNames: OptionNames<ClientOptions> = {
+  urls: true,
+  token: true,
+  allowTokenOverHttp: true,
+  ca: true,
+  cert: true,
+  key: true,
+  reloadTls: true,
+  responseTimeoutMs: true,
+  deadlineMs: true,
+  outageDeadlineMs: true,
+  silenceMs: true,
+  webSocket: true,
+  fallbacks: true,
+  warn: true,
+  onWait: true,
 }
 
 /** How long a request may wait before the user is told about it. */
@@ -111,9 +132,10 @@ export class Nodes {
    * `outageDeadlineMs`
    * @throws {TypeError} if the list is empty, mixes sockets with other URLs, or has a URL that is invalid or
    * would expose the token
-   * @throws {ServiceError} `bad-request` if a duration is out of range
+   * @throws {ServiceError} `bad-request` if an option is unknown, or a duration is out of range
    */
   constructor(urls: readonly (string | Node)[], options: NodesOptions, defaultDeadlineMs = 10_000) {
+    checkOptions(options, clientOptionNames)
     const {
       responseTimeoutMs = defaultResponseTimeoutMs,
       deadlineMs = defaultDeadlineMs,

@@ -24,7 +24,7 @@ export interface Codec {
 }
 
 /** Maximum number of nested levels. A replica allows 500, and queries and watches add their own. */
-const depthMax = 600
+export const depthMax = 600
 
 type Kind = 'undefined' | 'number' | 'bigint' | 'date' | 'bytes' | 'map' | 'set' | 'object'
 
@@ -86,9 +86,7 @@ function encodeObject(value: object, wrap: Wrap, path: unknown[]): unknown {
     const encodePair = (pair: unknown[], index: number) => pair.map((child) => encodeChild(child, index))
     return wrap('map', Array.from(value as Map<unknown, unknown>, encodePair))
   }
-  if (type !== 'Object' || isClassInstance(value)) {
-    throw unsupportedError(value.constructor?.name || type, path)
-  }
+  if (!isPlainObject(value)) throw unsupportedError(value.constructor?.name || type, path)
 
   const keys = Object.keys(value)
   const json = mapFields(value, keys, encodeChild)
@@ -101,9 +99,12 @@ function getBuiltinType(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-function isClassInstance(object: object): boolean {
+/** False for an array, a function, and an instance of any class. */
+export function isPlainObject(object: object): boolean {
+  if (getBuiltinType(object) !== 'Object') return false
+
   const prototype = Object.getPrototypeOf(object)
-  return prototype !== null && Object.getPrototypeOf(prototype) !== null
+  return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
 /** A key that starts with `$` would be mistaken for a tag, and many parsers reject or drop `__proto__`. */

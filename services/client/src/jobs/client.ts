@@ -1,12 +1,13 @@
 // The client for the job service. A job defines what to run and when, and a run is one execution of a job.
 
 import { Lease } from '@quorate/lease'
-import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
+import type { SignalOptions } from '../base/abort.ts'
 import { type InputOf, ServiceCalls } from '../base/calls.ts'
 import { emitWarning } from '../base/channels/node.ts'
 import { type ChangeOptions, nullIfNotFound } from '../base/conditions.ts'
-import { encodeJson } from '../base/encode.ts'
+import { checkExactJson, encodeJson } from '../base/encode.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
+import { checkNoOptions, checkOptions } from '../base/options.ts'
 import type {
   JobChange,
   JobDetails,
@@ -68,12 +69,14 @@ export class JobClient implements AsyncDisposable {
   }
 
   /** Yields the jobs whose names start with `prefix`, ordered by name. */
-  list(prefix = ''): AsyncGenerator<JobInfo> {
+  list(prefix = '', ...extra: []): AsyncGenerator<JobInfo> {
+    checkNoOptions(extra)
     return this.#calls.list('list', { prefix, limit: jobsPerPage })
   }
 
   /** Returns a job with its next due times and its recent runs, or `null` if it does not exist. */
-  get(job: string): Promise<JobDetails | null> {
+  async get(job: string, ...extra: []): Promise<JobDetails | null> {
+    checkNoOptions(extra)
     return nullIfNotFound(() => this.#calls.query('get', { job }))
   }
 
@@ -83,7 +86,10 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch` if the condition does not hold, or `identity-needed` if the
    * job has a command or request and the client is not authenticated
    */
-  async put(job: string, spec: JobSpec, { condition, paused }: PutJobOptions = {}): Promise<JobChange> {
+  async put(job: string, spec: JobSpec, options: PutJobOptions = {}): Promise<JobChange> {
+    checkOptions(options, { condition: true, paused: true })
+    const { condition, paused } = options
+
     return await this.#calls.submit('put', { job, spec: normalizeSpec(spec), condition, paused })
   }
 
@@ -93,7 +99,8 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} in the same cases as `put`
    */
-  async checkChange(job: string, spec?: JobSpec): Promise<readonly QuotaUse[]> {
+  async checkChange(job: string, spec?: JobSpec, ...extra: []): Promise<readonly QuotaUse[]> {
+    checkNoOptions(extra)
     return await this.#calls.query('checkChange', { job, spec: spec && normalizeSpec(spec) })
   }
 
@@ -102,7 +109,10 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `revision-mismatch` if the condition does not hold
    */
-  async delete(job: string, { condition }: ChangeOptions = {}): Promise<boolean> {
+  async delete(job: string, options: ChangeOptions = {}): Promise<boolean> {
+    checkOptions(options, { condition: true })
+    const { condition } = options
+
     const result = await nullIfNotFound(() => this.#calls.submit('delete', { job, condition }))
     return result !== null
   }
@@ -112,7 +122,8 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `not-found`
    */
-  async pause(job: string): Promise<void> {
+  async pause(job: string, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#calls.submit('pause', { job, paused: true })
   }
 
@@ -121,12 +132,14 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `not-found`
    */
-  async resume(job: string): Promise<void> {
+  async resume(job: string, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#calls.submit('pause', { job, paused: false })
   }
 
   /** Lets a group that was restored from a backup run jobs. Returns false if they were not on hold. */
-  async resumeRestored(): Promise<boolean> {
+  async resumeRestored(...extra: []): Promise<boolean> {
+    checkNoOptions(extra)
     const { resumed } = await this.#calls.submit('resumeRestored', undefined)
     return resumed
   }
@@ -136,7 +149,8 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `not-found`, or `not-startable` with the reason in its message
    */
-  async run(job: string): Promise<readonly number[]> {
+  async run(job: string, ...extra: []): Promise<readonly number[]> {
+    checkNoOptions(extra)
     const { runs } = await this.#calls.submit('run', { job })
     return runs
   }
@@ -146,17 +160,20 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `not-found`
    */
-  async stop(run: number): Promise<void> {
+  async stop(run: number, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#calls.submit('stop', { run })
   }
 
   /** Yields runs, the newest first. */
   runs(filter: RunFilter = {}): AsyncGenerator<RunInfo> {
+    checkOptions(filter, { job: true, status: true, text: true })
     return this.#calls.list('runs', filter)
   }
 
   /** Returns a run with its attempts, or `null` if it does not exist or is no longer kept. */
-  getRun(run: number): Promise<RunDetails | null> {
+  async getRun(run: number, ...extra: []): Promise<RunDetails | null> {
+    checkNoOptions(extra)
     return nullIfNotFound(() => this.#calls.query('getRun', { run }))
   }
 
@@ -165,7 +182,8 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `not-found`
    */
-  output(run: number): Promise<string> {
+  async output(run: number, ...extra: []): Promise<string> {
+    checkNoOptions(extra)
     return this.#calls.query('output', { run })
   }
 
@@ -177,6 +195,8 @@ export class JobClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   async *follow(run: number, options: SignalOptions = {}): AsyncGenerator<RunEvent> {
+    checkOptions(options, { signal: true })
+
     // A group that has lost data uses ids again, so each stream checks that it still finds the same run.
     const { dueMs } = await this.#calls.query('getRun', { run }, options)
 
@@ -198,7 +218,8 @@ export class JobClient implements AsyncDisposable {
   }
 
   /** Returns what ran, what comes next, and what each node can run. */
-  schedule(options: ScheduleOptions = {}): Promise<Schedule> {
+  async schedule(options: ScheduleOptions = {}): Promise<Schedule> {
+    checkOptions(options, { fromMs: true, untilMs: true, limit: true })
     return this.#calls.query('schedule', options)
   }
 
@@ -209,6 +230,8 @@ export class JobClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   async *changes(options: SignalOptions = {}): AsyncGenerator<readonly string[]> {
+    checkOptions(options, { signal: true })
+
     for await (const { value } of this.#calls.stream('changes', () => undefined, options)) {
       yield value ?? []
     }
@@ -227,7 +250,7 @@ export class JobClient implements AsyncDisposable {
    */
   async work(handlers: Readonly<Record<string, Handler>>, options: SignalOptions = {}): Promise<void> {
     checkHandlers(handlers)
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
 
     // Separate connections, because `performWork` may have to switch to a node that permits handlers.
     const calls = openCalls(this.#options)
@@ -260,7 +283,8 @@ function openCalls(options: ClientOptions): JobCalls {
   return new ServiceCalls(new Nodes(options.urls, options), 'jobs')
 }
 
-/** Specs are stored as JSON, so a Date in the `input` becomes a string, and NaN is rejected. */
+/** Specs are stored as JSON. A Date is fine as a job's time, but the handler must get its `input` unchanged. */
 function normalizeSpec(spec: JobSpec): JobSpec {
+  checkExactJson({ input: spec?.input })
   return JSON.parse(encodeJson(spec) ?? 'null')
 }

@@ -1,13 +1,20 @@
 // The client for the lock service. Every lock is held by a session, which the client keeps alive. The client
 // has its own session for `acquire`, and applications that need different settings can open more.
 
-import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
+import type { SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
 import { emitWarning } from '../base/channels/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
+import { checkNoOptions, checkOptions } from '../base/options.ts'
 import type { LockInfo, RequestInfo } from '../types.ts'
 import type { LockCalls } from './commands.ts'
-import type { AcquireOptions, Lock, Want } from './lock.ts'
+import {
+  type AcquireOptions,
+  acquireOptionNames,
+  type Lock,
+  tryAcquireOptionNames,
+  type Want,
+} from './lock.ts'
 import { pollLock, watchLocks } from './lock-info.ts'
 import { OwnSession } from './own-session.ts'
 import { type CampaignOptions, LockSession, type SessionOptions, timeoutError } from './session.ts'
@@ -58,7 +65,7 @@ export class LockClient implements AsyncDisposable {
    * @throws in the same cases as `LockSession.acquire` and `openSession`
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
-    checkSignalOption(options)
+    checkOptions(options, acquireOptionNames)
 
     const lock = await this.#ownSession.acquire(wants, options)
     if (lock === null) throw timeoutError(wants, options)
@@ -70,13 +77,13 @@ export class LockClient implements AsyncDisposable {
     wants: Want | readonly Want[],
     options: Omit<AcquireOptions, 'waitMs'> = {},
   ): Promise<Lock | null> {
-    checkSignalOption(options)
+    checkOptions(options, tryAcquireOptionNames)
     return this.#ownSession.acquire(wants, { ...options, waitMs: 0 })
   }
 
   /** Takes part in an election, as `LockSession.campaign` does, with the session of `acquire`. */
   async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
-    checkSignalOption(options)
+    checkOptions(options, { waitMs: true, signal: true })
     return this.acquire(election, { ...options, value })
   }
 
@@ -105,7 +112,8 @@ export class LockClient implements AsyncDisposable {
    * Checks whether the token belongs to a current holder. A resource that cannot ask each time can use a
    * `Fence` instead.
    */
-  validate(lock: string, token: number): Promise<boolean> {
+  async validate(lock: string, token: number, ...extra: []): Promise<boolean> {
+    checkNoOptions(extra)
     return this.#calls.query('validate', { lock, token })
   }
 
@@ -115,7 +123,7 @@ export class LockClient implements AsyncDisposable {
    * @throws the signal's reason
    */
   async *observe(election: string, options: SignalOptions = {}): AsyncGenerator<RequestInfo | null> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     let previousJson: string | undefined
 
     for await (const { holders } of pollLock(this.#calls, election, options.signal)) {
@@ -127,7 +135,8 @@ export class LockClient implements AsyncDisposable {
   }
 
   /** Returns who holds a lock and who waits for it. This also works for an unused lock. */
-  get(lock: string): Promise<LockInfo> {
+  async get(lock: string, ...extra: []): Promise<LockInfo> {
+    checkNoOptions(extra)
     return this.#calls.query('get', { lock })
   }
 
@@ -135,7 +144,8 @@ export class LockClient implements AsyncDisposable {
    * Lists the locks in use whose names start with `prefix`, sorted by name. Each has only its first holders
    * and waiters.
    */
-  list(prefix = ''): AsyncGenerator<LockInfo> {
+  list(prefix = '', ...extra: []): AsyncGenerator<LockInfo> {
+    checkNoOptions(extra)
     return this.#calls.list('list', { prefix })
   }
 
@@ -146,17 +156,20 @@ export class LockClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<LockInfo> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     return watchLocks(this.#calls, prefix, options.signal)
   }
 
   /**
    * Takes a lock away from all of its holders. Returns how many requests held it. Needs the role `operator`.
    *
-   * @param options.token the fencing token of the holder that you saw, or the highest token if there were several
+   * @param options.token the `highestToken` of the lock as you saw it
    * @throws {ServiceError} `no-lock` if nobody holds it, or `not-holder` if the highest token is not `token`
    */
-  async forceRelease(lock: string, { token }: { readonly token?: number | undefined } = {}): Promise<number> {
+  async forceRelease(lock: string, options: { readonly token?: number | undefined } = {}): Promise<number> {
+    checkOptions(options, { token: true })
+    const { token } = options
+
     const { requests } = await this.#calls.submit('forceRelease', { lock, token })
     return requests
   }
@@ -167,7 +180,7 @@ export class LockClient implements AsyncDisposable {
    * When the signal fires, the client stops trying. Sessions that are still open then expire automatically.
    */
   async close(options: SignalOptions = {}): Promise<void> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     const { signal } = options
 
     const disconnect = (): void => this.#calls.nodes.close()

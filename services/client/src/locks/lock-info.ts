@@ -48,6 +48,7 @@ const describeUnusedLock = (lock: string): LockInfo => ({
   sharers: 0,
   waiting: 0,
   delayedUntilMs: 0,
+  highestToken: null,
   values: {},
   holders: [],
   waiters: [],

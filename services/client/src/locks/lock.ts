@@ -6,6 +6,7 @@ import { throwIfAborted } from '../base/abort.ts'
 import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
+import { checkNoOptions } from '../base/options.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
 import { type Commands, isUnapplied, longPollMs } from './commands.ts'
 
@@ -52,6 +53,16 @@ export interface AcquireOptions {
   /** Text that describes the holder to others, such as its address. */
   readonly value?: string
 }
+
+export const tryAcquireOptionNames = {
+  signal: true,
+  owner: true,
+  reentrant: true,
+  detectDeadlock: true,
+  value: true,
+} as const
+
+export const acquireOptionNames = { waitMs: true, ...tryAcquireOptionNames } as const
 
 interface Grant {
   /** Id of the request. */
@@ -205,7 +216,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    *
    * @throws {ServiceError} `not-holder`, `session-ended`
    */
-  async proclaim(value: string | null): Promise<void> {
+  async proclaim(value: string | null, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#commands.send('proclaim', () => ({ id: this.#id, value }))
   }
 
@@ -215,7 +227,13 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * @param lock default: the first lock in the request
    * @throws {ServiceError} `not-holder`, `session-ended`, `too-many-values`
    */
-  async setValue(name: string, value: string | null, lock: string = this.#firstLock): Promise<void> {
+  async setValue(
+    name: string,
+    value: string | null,
+    lock: string = this.#firstLock,
+    ...extra: []
+  ): Promise<void> {
+    checkNoOptions(extra)
     await this.#commands.send('setValue', () => ({ id: this.#id, lock, name, value }))
   }
 
@@ -223,7 +241,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * Releases the lock. If its owner has acquired it several times (`reentrant`), release each `Lock`. A lock
    * that was lost before causes no error. After an error, the client keeps trying until the session ends.
    */
-  release(): Promise<void> {
+  release(...extra: []): Promise<void> {
+    checkNoOptions(extra)
     if (this.#releasing !== undefined) return this.#releasing
     this.#onRelease()
 

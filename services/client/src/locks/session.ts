@@ -4,15 +4,23 @@
 
 import { RenewableLease, SuspendMeter } from '@quorate/lease'
 import { describeApplication } from '#transport'
-import { checkSignalOption } from '../base/abort.ts'
 import type { ResultOf } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
+import { checkNoOptions, checkOptions } from '../base/options.ts'
 import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
 import { keepAlive, type Opening } from './keep-alive.ts'
-import { type AcquireOptions, acquire, Lock, normalizeWants, type Want } from './lock.ts'
+import {
+  type AcquireOptions,
+  acquire,
+  acquireOptionNames,
+  Lock,
+  normalizeWants,
+  tryAcquireOptionNames,
+  type Want,
+} from './lock.ts'
 import { LossWatcher } from './loss-watcher.ts'
 import { defaultGraceMs, shortSessionWarning, termMs } from './session-ttl.ts'
 
@@ -115,7 +123,7 @@ export class LockSession implements AsyncDisposable {
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<LockSession> {
-    checkSignalOption(options)
+    checkOptions(options, { ttlMs: true, graceMs: true, lockDelayMs: true, application: true, signal: true })
     const { graceMs: requestedGraceMs, signal, application = describeApplication(), ...body } = options
     checkDuration('graceMs', requestedGraceMs ?? 0)
 
@@ -192,7 +200,7 @@ export class LockSession implements AsyncDisposable {
    * @throws the signal's reason
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
-    checkSignalOption(options)
+    checkOptions(options, acquireOptionNames)
 
     const lock = await this.#acquire(wants, options)
     if (lock === null) throw timeoutError(wants, options)
@@ -204,7 +212,7 @@ export class LockSession implements AsyncDisposable {
     wants: Want | readonly Want[],
     options: Omit<AcquireOptions, 'waitMs'> = {},
   ): Promise<Lock | null> {
-    checkSignalOption(options)
+    checkOptions(options, tryAcquireOptionNames)
     return await this.#acquire(wants, { ...options, waitMs: 0 })
   }
 
@@ -217,12 +225,13 @@ export class LockSession implements AsyncDisposable {
    * @throws in the same cases as `acquire`
    */
   async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
-    checkSignalOption(options)
+    checkOptions(options, { waitMs: true, signal: true })
     return await this.acquire(election, { ...options, value })
   }
 
   /** Releases all locks, and fires their signals. If no node responds, the session expires automatically. */
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions(extra)
     const { lease } = this.#commands
     if (!lease.signal.aborted) {
       // Set before the signals fire, because their listeners may call `close`, too.

@@ -1,16 +1,17 @@
 // The client for the configuration store. Every change to the store gets a new revision number, and older
 // revisions remain available as history until they are compacted.
 
-import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
+import type { SignalOptions } from '../base/abort.ts'
 import { type InputOf, type QueryOptions, ServiceCalls } from '../base/calls.ts'
 import { type ChangeOptions, nullIfNotFound } from '../base/conditions.ts'
+import { exactJson } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
-import { plainJson } from '../base/values.ts'
+import { checkNoOptions, checkOptions } from '../base/options.ts'
 import type { KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
-import { encodeValue } from './contents.ts'
+import { encodeValue, pickContent } from './contents.ts'
 import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
-import { keysPerPage, watchKeys } from './watch.ts'
+import { keysPerPage, watchKey, watchKeys } from './watch.ts'
 
 export interface PutOptions extends ChangeOptions {
   /** Time until the key expires, in milliseconds. By default, it never expires. */
@@ -48,12 +49,13 @@ export class StoreClient implements AsyncDisposable {
     this.#nodes = new Nodes(urls, options)
 
     // Use plain JSON, because typed JSON would spell out every `undefined` field of every key in `putAll`.
-    this.#calls = new ServiceCalls(this.#nodes, 'store', { codec: plainJson })
+    this.#calls = new ServiceCalls(this.#nodes, 'store', { codec: exactJson })
   }
 
   /** Returns a key, or `null` if it does not exist. With `stale`, this works without a majority, too. */
-  get(key: string, { stale }: Pick<QueryOptions, 'stale'> = {}): Promise<KeyValue | null> {
-    return this.#calls.query('get', { key }, { stale })
+  async get(key: string, options: Pick<QueryOptions, 'stale'> = {}): Promise<KeyValue | null> {
+    checkOptions(options, { stale: true })
+    return this.#calls.query('get', { key }, options)
   }
 
   /**
@@ -62,12 +64,14 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `compacted` if this revision was compacted or lost before the last page was read
    */
-  list(prefix = '', { stale }: Pick<QueryOptions, 'stale'> = {}): AsyncGenerator<KeyValue, void> {
-    return this.#calls.list('list', { prefix, limit: keysPerPage }, { stale })
+  list(prefix = '', options: Pick<QueryOptions, 'stale'> = {}): AsyncGenerator<KeyValue, void> {
+    checkOptions(options, { stale: true })
+    return this.#calls.list('list', { prefix, limit: keysPerPage }, options)
   }
 
   /** Yields a key's changes since the last compaction, newest first. */
-  history(key: string): AsyncGenerator<KeyRevision, void> {
+  history(key: string, ...extra: []): AsyncGenerator<KeyRevision, void> {
+    checkNoOptions(extra)
     return this.#calls.list('history', { key })
   }
 
@@ -77,6 +81,7 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch` if the condition does not hold, or `full` if the store is full
    */
   async put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<number> {
+    checkOptions(options, { condition: true, ttlMs: true, keepLease: true })
     const { condition, ttlMs, keepLease } = options
     const input = { key, ...encodeValue(value), condition, ttlMs, keepLease }
 
@@ -90,8 +95,10 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `too-large` if there are too many keys or bytes for one request, or `full` if the
    * store is full
    */
-  async putAll(contents: readonly KeyContent[], { dryRun }: DryRunOptions = {}): Promise<number> {
-    const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
+  async putAll(contents: readonly KeyContent[], options: DryRunOptions = {}): Promise<number> {
+    checkOptions(options, { dryRun: true })
+    const { dryRun } = options
+    const keys = contents.map(pickContent)
 
     const { revision } = await this.#calls.submit('putAll', { keys, dryRun })
     return revision
@@ -106,7 +113,8 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch` if a key already exists, `bad-request` if the owner does not
    * exist, `too-large`, or `full`
    */
-  async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
+  async import(part: Parameters<StoreOperations['commands']['import']>[0], ...extra: []): Promise<number> {
+    checkNoOptions(extra)
     const { revision } = await this.#calls.submit('import', part)
     return revision
   }
@@ -116,7 +124,8 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `bad-request`, `too-large`, `lease-exists`
    */
-  async checkImport(part: InputOf<StoreOperations['commands']['checkImport']>): Promise<void> {
+  async checkImport(part: InputOf<StoreOperations['commands']['checkImport']>, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#calls.submit('checkImport', part)
   }
 
@@ -125,7 +134,8 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `full` if they would exceed a quota, or the memory of the group
    */
-  async checkRoom(growth: InputOf<StoreOperations['queries']['checkRoom']>): Promise<void> {
+  async checkRoom(growth: InputOf<StoreOperations['queries']['checkRoom']>, ...extra: []): Promise<void> {
+    checkNoOptions(extra)
     await this.#calls.query('checkRoom', growth)
   }
 
@@ -134,7 +144,10 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `revision-mismatch` if the condition does not hold
    */
-  async delete(key: string, { condition, dryRun }: ChangeOptions & DryRunOptions = {}): Promise<boolean> {
+  async delete(key: string, options: ChangeOptions & DryRunOptions = {}): Promise<boolean> {
+    checkOptions(options, { condition: true, dryRun: true })
+    const { condition, dryRun } = options
+
     const result = await nullIfNotFound(() => this.#calls.submit('delete', { key, condition, dryRun }))
     return result !== null
   }
@@ -145,7 +158,9 @@ export class StoreClient implements AsyncDisposable {
    *
    * @param prefix must not be empty. Pass `null` to delete all keys
    */
-  async deletePrefix(prefix: string | null, { dryRun }: DryRunOptions = {}): Promise<number> {
+  async deletePrefix(prefix: string | null, options: DryRunOptions = {}): Promise<number> {
+    checkOptions(options, { dryRun: true })
+    const { dryRun } = options
     let count = 0
 
     // Once some keys are gone, the call as a whole can no longer be reported as unapplied.
@@ -161,7 +176,8 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /** Returns the current revision of the store. */
-  async revision(): Promise<number> {
+  async revision(...extra: []): Promise<number> {
+    checkNoOptions(extra)
     const { revision } = await this.#calls.query('list', { limit: 1 })
     return revision
   }
@@ -172,7 +188,9 @@ export class StoreClient implements AsyncDisposable {
    * @param revision default: the current one
    * @returns the oldest revision that the store still has
    */
-  async compact(revision?: number, { dryRun }: DryRunOptions = {}): Promise<number> {
+  async compact(revision?: number, options: DryRunOptions = {}): Promise<number> {
+    checkOptions(options, { dryRun: true })
+    const { dryRun } = options
     const input = { revision: revision ?? (await this.revision()), dryRun }
 
     try {
@@ -201,22 +219,28 @@ export class StoreClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<KeyChange> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     return watchKeys(this.#calls, prefix, options.signal)
   }
 
   /**
-   * Like `watch`, in the form that `liveConfig` needs. Returns the current keys, and then calls `handler`
-   * with whole transactions. Leaves out keys that are not UTF-8. Closing the client stops it.
+   * Like `watch` for a prefix or one key, in the form that `liveConfig` needs. Returns the current keys, and
+   * then calls `handler` with whole transactions. Leaves out keys that are not UTF-8.
+   * Closing the client stops it.
    *
    * @param failed called if the watch fails after its start, for example because the token was revoked
    */
-  track(
-    { prefix }: { readonly prefix: string },
+  async track(
+    keys:
+      | { readonly prefix: string; readonly key?: never }
+      | { readonly key: string; readonly prefix?: never },
     handler: (changes: TrackedChanges) => void,
     failed: (error: Error) => void,
   ): Promise<TrackedKeys> {
-    const watch = (signal: AbortSignal) => this.watch(prefix, { signal })
+    checkOptions<{ prefix?: string; key?: string }>(keys, { prefix: true, key: true })
+
+    const watch = (signal: AbortSignal) =>
+      keys.key === undefined ? this.watch(keys.prefix, { signal }) : watchKey(this.#calls, keys.key, signal)
     return trackKeys(watch, this.#closing.signal, handler, failed)
   }
 

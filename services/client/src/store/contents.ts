@@ -2,6 +2,7 @@
 // otherwise.
 
 import { base64 } from '@scure/base'
+import { throwInvalidField } from '../base/encode.ts'
 import { formatBase64 } from '../base/values.ts'
 import type { KeyContent } from '../types.ts'
 
@@ -20,4 +21,21 @@ export function decodeValue({
   encoding,
 }: Pick<KeyContent, 'value' | 'encoding'>): string | Uint8Array {
   return encoding === undefined ? value : base64.decode(value)
+}
+
+/** The fields with which `get`, `list` and `watch` describe a stored key. */
+const metadataFields = new Set(['type', 'revision', 'expiresAtMs', 'lease'])
+
+/**
+ * Returns the content of an item of `putAll`, which may be a key that was read from the store.
+ *
+ * @throws {ServiceError} `bad-request` if it has any other field, such as `ttlMs`
+ */
+export function pickContent({ key, keyBase64, value, encoding, ...rest }: KeyContent): KeyContent {
+  const unknown = Object.keys(rest).find((name) => !metadataFields.has(name))
+  if (unknown !== undefined) {
+    throwInvalidField('An item of putAll', 'have only the fields key, keyBase64, value and encoding', unknown)
+  }
+
+  return { key, keyBase64, value, encoding }
 }

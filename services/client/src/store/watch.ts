@@ -18,12 +18,30 @@ export function watchKeys(
   prefix: string,
   signal?: AbortSignal,
 ): AsyncGenerator<KeyChange> {
-  return new KeyWatch(calls, prefix, signal).run()
+  return new KeyWatch(calls, { prefix }, signal).run()
+}
+
+/** Like `watchKeys`, for a single key. */
+export async function* watchKey(
+  calls: ServiceCalls<StoreOperations>,
+  key: string,
+  signal: AbortSignal,
+): AsyncGenerator<KeyChange> {
+  for await (const change of new KeyWatch(calls, { prefix: key, exact: true }, signal).run()) {
+    if (change.type === 'current' || change.key === key) yield change
+  }
+}
+
+interface Selection {
+  readonly prefix: string
+
+  /** Asks the node to leave out the longer keys. A node of 0.2.0 cannot, so they may arrive all the same. */
+  readonly exact?: true
 }
 
 class KeyWatch {
   readonly #calls: ServiceCalls<StoreOperations>
-  readonly #prefix: string
+  #selection: Selection
 
   /** Updated in place as the watch progresses, so that it also affects the later pages of a list. */
   readonly #retry: { signal: AbortSignal | undefined; untilMs?: number; hasStarted?: boolean }
@@ -31,9 +49,9 @@ class KeyWatch {
   /** The keys that exist as far as the caller knows, by `keyId`. */
   readonly #knownKeys = new Map<string, KeyName>()
 
-  constructor(calls: ServiceCalls<StoreOperations>, prefix: string, signal: AbortSignal | undefined) {
+  constructor(calls: ServiceCalls<StoreOperations>, selection: Selection, signal: AbortSignal | undefined) {
     this.#calls = calls
-    this.#prefix = prefix
+    this.#selection = selection
     this.#retry = { signal }
   }
 
@@ -50,19 +68,23 @@ class KeyWatch {
       } catch (error) {
         throwIfAborted(signal)
 
-        const isRevisionLost = error instanceof ServiceError && error.code === 'compacted'
-        if (!isRevisionLost) throw error
+        const code = error instanceof ServiceError ? error.code : null
+        if (code === 'bad-request' && this.#selection.exact) {
+          this.#selection = { prefix: this.#selection.prefix }
+        } else if (code !== 'compacted') {
+          throw error
+        }
       }
     }
   }
 
   async *#listAndFollow(): AsyncGenerator<KeyChange> {
-    const prefix = this.#prefix
+    const selection = this.#selection
     const unlistedKeys = new Map(this.#knownKeys)
     let revision = 0
     let historyId = ''
 
-    for await (const page of this.#calls.pages('list', { prefix, limit: keysPerPage }, this.#retry)) {
+    for await (const page of this.#calls.pages('list', { ...selection, limit: keysPerPage }, this.#retry)) {
       // After the first response, the watch waits out any outage.
       this.#retry.untilMs = Number.POSITIVE_INFINITY
       revision = page.revision
@@ -78,7 +100,11 @@ class KeyWatch {
     for (const name of unlistedKeys.values()) yield { type: 'delete', ...name, revision }
 
     // Each value contains only whole transactions, so a new stream can resume right after the last change.
-    const stream = this.#calls.stream('changes', () => ({ prefix, after: revision, historyId }), this.#retry)
+    const stream = this.#calls.stream(
+      'changes',
+      () => ({ ...selection, after: revision, historyId }),
+      this.#retry,
+    )
     for await (const { value } of stream) {
       for (const change of value ?? []) {
         this.#retry.hasStarted = true

@@ -20,6 +20,7 @@ type Item = readonly KeyChange[]
 
 interface ChangesInput {
   readonly prefix: string
+  readonly exact?: boolean | undefined
   readonly after?: number | undefined
   readonly historyId?: string | undefined
 }
@@ -41,7 +42,7 @@ const lastItems = new WeakMap<Watches, CachedItem>()
 
 /** Opens the stream. It closes if a compaction overtakes it, in which case the client starts over. */
 export async function openChanges(
-  { prefix, after, historyId }: ChangesInput,
+  { prefix, exact, after, historyId }: ChangesInput,
   call: WatchCall<typeof store, KeyValueStore>,
 ): Promise<Feed<readonly KeyChange[]>> {
   // This read also acts as a barrier. Without it, a client that fails over from another node could receive
@@ -51,7 +52,7 @@ export async function openChanges(
     checkResumable(state, after)
   })
 
-  const ranges = new KeyScope(call.identity).narrow(encodeKey(prefix))
+  const ranges = new KeyScope(call.identity).narrow(encodeKey(prefix), exact)
   const feed = new ChangeFeed(call.context.watches, ranges, after, () => queueMicrotask(call.wake))
   call.defer(() => feed.close())
 

@@ -9,6 +9,7 @@ import {
   encodeKey,
   type Key,
   type KeyRange,
+  keyAfter,
   quoteKey,
   withPrefix,
 } from '../machine/state.ts'
@@ -47,8 +48,9 @@ export class KeyScope {
     throw new RequestError(403, 'forbidden', message)
   }
 
-  /** Returns the intersection of the scope with a prefix, as sorted ranges. */
-  narrow(prefix: Key): readonly KeyRange[] {
+  /** Returns the intersection of the scope with a prefix, or with exactly that key, as sorted ranges. */
+  narrow(prefix: Key, isExact = false): readonly KeyRange[] {
+    if (isExact) return this.has(prefix) ? [{ from: prefix, below: keyAfter(prefix) }] : []
     if (this.has(prefix)) return [withPrefix(prefix)]
     return this.#ranges.filter(({ from }) => from.startsWith(prefix))
   }

@@ -29,6 +29,8 @@ export const prefix = text
   .default('')
   .describe('Only keys that start with this string')
 
+export const exact = z.boolean().optional().describe('Only the key that equals `prefix`')
+
 /** The maximum TTL of a single put is one day. Leases from etcd clients may be longer. */
 export const ttlMsMax = 86_400_000
 

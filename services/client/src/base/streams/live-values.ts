@@ -2,9 +2,10 @@
 // over when the login changes.
 
 import { pause } from '@quorate/util'
-import { checkSignalOption, type SignalOptions, throwIfAborted } from '../abort.ts'
+import { type SignalOptions, throwIfAborted } from '../abort.ts'
 import { inDoubt } from '../errors.ts'
 import type { Nodes } from '../nodes.ts'
+import { checkOptions } from '../options.ts'
 import type { Request } from '../request.ts'
 import type { Codec } from '../values.ts'
 import { type Live, LiveValue } from './live.ts'
@@ -68,7 +69,7 @@ export class LiveValues {
 
   /** Waits until all subscribed values are up to date (see `Connection.sync`). */
   async sync(options: SignalOptions = {}): Promise<void> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     const { signal } = options
     throwIfAborted(signal)
 

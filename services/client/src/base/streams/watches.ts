@@ -7,6 +7,7 @@
 
 import { checkSignalOption, throwIfAborted } from '../abort.ts'
 import type { Nodes } from '../nodes.ts'
+import { checkOptions } from '../options.ts'
 import type { Request } from '../request.ts'
 import type { Codec } from '../values.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
@@ -81,10 +82,12 @@ export interface Source {
 }
 
 export function openWatch(source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> {
+  checkOptions(options, { signal: true, onStartOver: true, resume: true })
   return toStream(source, (signal) => readWatch(source, input, options, signal), options)
 }
 
 export function openEvents(source: Source, options: StreamOptions = {}): Stream<unknown> {
+  checkOptions(options, { signal: true })
   return toStream(source, (signal) => readEvents(source, signal), options)
 }
 
@@ -94,7 +97,6 @@ type Reader = (signal: AbortSignal) => AsyncGenerator<unknown, void>
 const startMarker = Symbol('started')
 
 function toStream({ nodes }: Source, read: Reader, options: StreamOptions): Stream<unknown> {
-  checkSignalOption(options)
   const controller = new AbortController()
   const values = readUntilClosed(nodes, read, controller, options.signal)
 
