@@ -50,4 +50,50 @@ test('liveConfig follows transactions, keeps the last valid value, and reports r
   equal([problems.map(({ key }) => key), config.value.limits.size], [['app/limits/size', 'app'], 20])
 })
 
+test('liveConfig reports a JSON document under the name of its prefix, if its token may read that key', async () => {
+  await using group = await DevGroup.open(storeService, {
+    insecure: false,
+    log: null,
+    limits: { deadlineMs: hangLimitMs },
+  })
+  const connection = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
+  await using map = new StoreClient({
+    ...connection,
+    token: await group.createToken('root', { role: 'operator' }),
+  })
+  const token = await group.createToken('app', { role: 'reader', prefixes: { keys: ['app/'] } })
+  await using restricted = new StoreClient({ ...connection, token })
+  const options = { prefix: 'app/', schema: z.object({ size: z.number().default(1) }), invalid() {} }
+  await map.putAll([
+    { key: 'apple', value: '{}' },
+    { key: 'app/size', value: '2' },
+  ])
+
+  await using config = await liveConfig({ map, ...options })
+  equal(config.problems, [])
+  await map.put('app', '{ "size": 5 }')
+  await waitUntil(() => config.problems[0]?.key === 'app')
+
+  await using later = await liveConfig({ map, ...options })
+  await using blind = await liveConfig({ map: restricted, ...options })
+  equal([later.problems, blind.problems, blind.value], [config.problems, [], { size: 2 }])
+
+  await map.delete('app')
+  await waitUntil(() => config.problems.length === 0)
+})
+
+test('with `exact`, a list has only the key that equals the prefix', async () => {
+  await using group = await DevGroup.open(storeService, { log: null, limits: { deadlineMs: hangLimitMs } })
+  await using store = new StoreClient({ urls: [group.url(1)], responseTimeoutMs: hangLimitMs })
+  await store.putAll(['app', 'app/size', 'apple'].map((key) => ({ key, value: '' })))
+
+  const payload = { prefix: 'app', exact: true }
+  const response = await group.node(1).app.inject({ method: 'POST', url: '/queries/store/list', payload })
+
+  equal(
+    response.json().result.items.map(({ key }: { key: string }) => key),
+    ['app'],
+  )
+})
+
 test.run()

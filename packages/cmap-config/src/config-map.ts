@@ -108,7 +108,7 @@ export interface ConfigSource {
 
   /** As in `ConfigMap`. The source calls `failed` if it can report no further changes. */
   track(
-    keys: { readonly prefix: string },
+    keys: CmapKeys,
     handler: (changes: SourceChanges) => void,
     failed: (error: Error) => void,
   ): Promise<{ readonly entries: readonly (SourceValue & { readonly key: string })[]; stop(): void }>

@@ -166,6 +166,10 @@ function suggestFix(name: string, shape: Shape, raw: unknown, depth: number): st
   return unit === 'bytes' ? ', or a size such as 500kB or 2GiB' : ''
 }
 
+export function isJsonDocument(raw: unknown): boolean {
+  return parseContainer(toText(raw)?.trim() ?? '') !== undefined
+}
+
 /** Returns the array or object that a string holds as JSON, if any. */
 function parseContainer(text: string): unknown {
   if (!/^[[{]/.test(text)) return undefined

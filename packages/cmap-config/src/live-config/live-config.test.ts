@@ -334,4 +334,111 @@ test('a float of 0.1 is within a maximum of 0.1', async () => {
   assert.is(config.value.ratio, 0.1)
 })
 
+class Secret {
+  readonly #text: string
+
+  constructor(text: string) {
+    this.#text = text
+  }
+
+  toString(): string {
+    return this.#text
+  }
+}
+
+const opaqueSchemas = {
+  'a Temporal.Duration': z.string().transform((text) => Temporal.Duration.from(text)),
+  'an object with private fields': z.string().transform((text) => new Secret(text)),
+  'such an object in a list': z.string().transform((text) => [new Secret(text)]),
+}
+
+for (const [name, every] of Object.entries(opaqueSchemas)) {
+  test(`a change is reported if the schema turns the key into ${name}`, async () => {
+    const map = new MemoryMap({ 'service.every': 'PT1H' })
+    await using config = await liveConfig({
+      map,
+      prefix: 'service',
+      schema: z.object({ every, size: z.int().optional() }),
+    })
+    const changedKeys: string[] = []
+    config.on('change', ({ differences }) => changedKeys.push(...differences.map(({ key }) => key)))
+
+    map.change({ 'service.every': 'PT5M' })
+    map.change({ 'service.size': 1 })
+    map.change({ 'service.size': '1' })
+    map.change({ 'service.size': 2 })
+    await waitUntil(() => config.value.size === 2)
+
+    assert.equal(changedKeys, ['service.every', 'service.size', 'service.size'])
+    assert.is(`${config.value.every}`, 'PT5M')
+  })
+}
+
+test('a plain value that is equal after parsing is not reported', async () => {
+  const map = new MemoryMap({ 'service.name': 'ann' })
+  await using config = await liveConfig({
+    map,
+    prefix: 'service',
+    schema: z.object({ name: z.string().toLowerCase() }),
+  })
+  const change = config.next()
+
+  map.change({ 'service.name': 'ANN' })
+  map.change({ 'service.name': 'bob' })
+
+  assert.equal((await change).value, { name: 'bob' })
+})
+
+test('the problem of an invalid string names its final newline', async () => {
+  const map = new MemoryMap({ 'service.a': '10.0.0.1\n', 'service.b': '10.0.0' })
+  const address = z.ipv4().optional()
+  const schema = z.object({ a: address, b: address })
+
+  await using config = await liveConfig({ map, prefix: 'service', schema, invalid() {} })
+
+  assert.equal(
+    config.problems.map(({ key, reason }) => [key, reason.includes('newline')]),
+    [
+      ['service.a', true],
+      ['service.b', false],
+    ],
+  )
+})
+
+test('a JSON document under the name of the prefix is a problem, until it is deleted', async () => {
+  const { map, config, problems } = await open({ service: '{ "size": 5 }\n', services: '{}' })
+  assert.equal([config.value.size, config.problems.map(({ key }) => key)], [100, ['service']])
+  assert.match(config.problems[0]?.reason ?? '', 'JSON document')
+
+  map.change({ service: undefined })
+  await waitUntil(() => config.problems.length === 0)
+
+  map.change({ service: '{ "size": 6 }' })
+  await waitUntil(() => problems.length === 2)
+
+  map.change({ service: 'a marker of another application' })
+  await waitUntil(() => config.problems.length === 0)
+})
+
+test('if a required key is missing, the error names a JSON document under the name of the prefix', async () => {
+  const map = new MemoryMap({ service: '{ "size": 5 }' })
+
+  const error = await liveConfig({
+    map,
+    prefix: 'service',
+    schema: z.object({ size: z.int() }),
+    invalid() {},
+  }).catch((thrown) => thrown)
+
+  assert.equal(
+    error.problems.map(({ key }: ConfigProblem) => key),
+    ['service.size', 'service'],
+  )
+})
+
+test('an unknown option is rejected', async () => {
+  const options = { map: new MemoryMap(), prefix: 'service', schema, onInvalid() {} }
+  assert.match(await liveConfig(options).then(String, String), /TypeError: There is no option onInvalid/)
+})
+
 test.run()

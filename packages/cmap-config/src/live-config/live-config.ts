@@ -1,9 +1,10 @@
 import { EventEmitter, once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
-import { checkSignalOption } from '@quorate/util'
+import { checkOptions } from '@quorate/util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
+import type { CmapKeys, ConfigSource, SourceChanges, SourceValue } from '../config-map.ts'
 import type { AcceptedInput } from './accepted-input.ts'
+import { isJsonDocument } from './convert.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew } from './problems.ts'
 import { type Accepted, accept, acceptChanges, type Readings, toRawValue } from './schema.ts'
 import { Shape } from './shape.ts'
@@ -42,6 +43,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  *   allows both.
  * - If the schema rejects unknown keys (`z.strictObject`), a misspelt key leaves its whole section unchanged.
  * - A key cannot be both a value and a section. If there are `a` and `a.b`, one of them is a problem.
+ * - A JSON document under the name of the prefix itself is not read, and is a problem.
  *
  * ```ts
  * const schema = z.object({ batchMax: z.number().default(100) })
@@ -51,12 +53,13 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  * ```
  *
  * @throws {ConfigError} the schema rejects the configuration and has no default; lists all problems
- * @throws {TypeError} `schema` does not implement Standard Schema, or has no JSON Schema
+ * @throws {TypeError} an option is unknown, or `schema` does not implement Standard Schema and its JSON Schema
  */
 export async function liveConfig<Schema extends StandardSchemaV1>(
   options: LiveConfigOptions<Schema>,
 ): Promise<LiveConfig<StandardSchemaV1.InferOutput<Schema>>> {
   type Value = StandardSchemaV1.InferOutput<Schema>
+  checkOptions(options, { map: true, prefix: true, schema: true, invalid: true })
   const { map, schema, invalid = emitProcessWarning } = options
   checkSchema(schema)
 
@@ -97,7 +100,7 @@ function emitProcessWarning(problems: readonly ConfigProblem[]): void {
 
 /**
  * A key whose value has changed. Keys that the schema ignores are listed, too, but cause no `ConfigChange` on
- * their own.
+ * their own if the configuration consists of plain values.
  */
 export interface ConfigDifference {
   /** Full name of the key in the map. */
@@ -155,7 +158,7 @@ export class LiveConfig<T> implements AsyncDisposable {
    */
   readonly #pending: SourceChanges[] = []
 
-  #tracking: Pick<Tracking, 'stop'> | undefined
+  readonly #trackings = new DisposableStack()
 
   /** `null` until the first evaluation has ended. */
   #current: Accepted<T> | null = null
@@ -164,6 +167,9 @@ export class LiveConfig<T> implements AsyncDisposable {
   #input: AcceptedInput | null = null
 
   #problems: readonly ConfigProblem[] = []
+
+  /** Holds a problem while there is a JSON document under the name of the prefix. */
+  #documentProblems: readonly ConfigProblem[] = []
 
   /** Empty until the map stops reporting changes, and then holds the reason. */
   #trackingProblems: readonly ConfigProblem[] = []
@@ -184,22 +190,19 @@ export class LiveConfig<T> implements AsyncDisposable {
   static async open<T>(settings: Settings<T>): Promise<LiveConfig<T>> {
     const config = new LiveConfig(settings)
     const { map, prefix } = settings
-    const tracking = await map.track(
-      { prefix },
-      (changes) => config.#enqueue(changes),
-      (error) => config.#onTrackingFailed(error),
-    )
-    config.#tracking = tracking
 
     try {
-      config.#record(tracking.entries.map((entry) => ({ key: entry.key, value: entry })))
+      const entries = await config.#track(map, { prefix }, (changes) => config.#enqueue(changes))
+      config.#record(entries.map((entry) => ({ key: entry.key, value: entry })))
+      await config.#trackDocument(map)
+
       const { accepted, problems } = await config.#evaluate()
-      if (accepted === null) throw new ConfigError(prefix, problems)
+      if (accepted === null) throw new ConfigError(prefix, [...problems, ...config.#documentProblems])
 
       config.#current = accepted
       config.#recordAndReportProblems(problems)
     } catch (error) {
-      tracking.stop()
+      config.#trackings.dispose()
       throw error
     }
 
@@ -214,7 +217,7 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** Keys whose values are not used now, with the reasons. */
   get problems(): readonly ConfigProblem[] {
-    return [...this.#problems, ...this.#trackingProblems]
+    return [...this.#problems, ...this.#documentProblems, ...this.#trackingProblems]
   }
 
   /**
@@ -238,7 +241,7 @@ export class LiveConfig<T> implements AsyncDisposable {
    * @throws {Error} the configuration was closed, or `signal` was aborted (throws its reason)
    */
   async next(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<ConfigChange<T>> {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true })
     const { signal } = options
 
     // `once` rejects with an `AbortError`, but callers expect the signal's own reason.
@@ -257,7 +260,7 @@ export class LiveConfig<T> implements AsyncDisposable {
   /** Stops following the map. `value` keeps the last configuration. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#tracking?.stop()
+    this.#trackings.dispose()
     this.#emitter.emit('change', undefined)
     this.#emitter.removeAllListeners()
   }
@@ -271,12 +274,38 @@ export class LiveConfig<T> implements AsyncDisposable {
     return this.prefix.slice(0, -1)
   }
 
+  /** Tracks keys until the configuration is closed, and returns their current entries. */
+  async #track(map: ConfigSource, keys: CmapKeys, handler: (changes: SourceChanges) => void) {
+    const tracking = await map.track(keys, handler, (error) => this.#onTrackingFailed(error))
+    this.#trackings.defer(() => tracking.stop())
+    return tracking.entries
+  }
+
+  /** Watches for the mistake of storing the whole configuration in one key, which lies outside the prefix. */
+  async #trackDocument(map: ConfigSource): Promise<void> {
+    const key = this.#sectionKey
+    if (key === '') return
+
+    const reason = `this JSON document is not read. Store each of its fields in its own key, as in ${this.prefix}NAME`
+    const check = (entry: SourceValue | undefined): void => {
+      const problems = isJsonDocument(entry?.value) ? [{ key, reason }] : []
+      reportNew(this.#documentProblems, problems, this.#onInvalid)
+      this.#documentProblems = problems
+    }
+
+    const [entry] = await this.#track(map, { key }, ({ differences }) => check(differences.at(-1)?.value))
+    check(entry)
+  }
+
   #enqueue(changes: SourceChanges): void {
     this.#pending.push(changes)
     if (!this.#isEvaluating) void this.#evaluatePending()
   }
 
   #onTrackingFailed({ message }: Error): void {
+    // Both trackings usually fail for the same reason.
+    if (this.#trackingProblems.length > 0) return
+
     this.#trackingProblems = [{ key: this.#sectionKey, reason: `it is no longer followed: ${message}` }]
     reportNew([], this.#trackingProblems, this.#onInvalid)
   }
@@ -350,14 +379,15 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   #adopt(cause: SourceChanges['cause'], accepted: Accepted<T>): void {
     const before = this.#current as Accepted<T>
-    if (isDeepStrictEqual(accepted.value, before.value)) {
+    const differences = listDifferences(this.prefix, before.readings, accepted.readings)
+
+    if (differences.length === 0 || isSamePlainValue(accepted.value, before.value)) {
       // Keep the old object, so that its identity changes only with its content.
       this.#current = { ...accepted, value: before.value }
       return
     }
 
     this.#current = accepted
-    const differences = listDifferences(this.prefix, before.readings, accepted.readings)
     this.#emitter.emit('change', { cause, value: accepted.value, oldValue: before.value, differences })
   }
 
@@ -380,6 +410,19 @@ function listDifferences(prefix: string, before: Readings, after: Readings): Con
   }
 
   return differences
+}
+
+/** Deep equality proves nothing about other values, because it cannot see inside a `Temporal.Duration`. */
+function isSamePlainValue(a: unknown, b: unknown): boolean {
+  return isDeepStrictEqual(a, b) && isDeeplyPlain(a)
+}
+
+function isDeeplyPlain(value: unknown, seen: Set<unknown> = new Set()): boolean {
+  if (typeof value !== 'object' || value === null) return true
+  if (value instanceof Uint8Array || seen.has(value)) return true
+
+  seen.add(value)
+  return isPlain(value) && Object.values(value).every((child) => isDeeplyPlain(child, seen))
 }
 
 /**

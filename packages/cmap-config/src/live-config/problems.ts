@@ -34,6 +34,12 @@ export function hideValues(message: string, input: unknown): string {
   return message.replaceAll(text, '…').replaceAll(escapedText, '…')
 }
 
+/** Returns the end of the reason for a rejected value whose final newline nobody would see otherwise. */
+export function describeFinalNewline(value: unknown): string {
+  const hasFinalNewline = typeof value === 'string' && value.endsWith('\n')
+  return hasFinalNewline ? '. The value ends with a newline, which "echo" adds and "printf %s" does not' : ''
+}
+
 /** Schedules a call of `report` with the problems in `now` that are not in `before`, if there are any. */
 export function reportNew(
   before: readonly ConfigProblem[],

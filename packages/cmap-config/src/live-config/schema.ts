@@ -9,7 +9,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
 import { AcceptedInput } from './accepted-input.ts'
 import { type Nested, nest } from './nest.ts'
-import { hideValues, suggestName } from './problems.ts'
+import { describeFinalNewline, hideValues, suggestName } from './problems.ts'
 import { Shape } from './shape.ts'
 
 /** Values by their path below the prefix, such as `limits.batchMax`. */
@@ -142,7 +142,7 @@ async function validate<T>(
     const input = valuePath.reduce((parent, name) => Object(parent)[name], value)
 
     const keyPath = locate(valuePath)
-    if (!issues.has(keyPath)) issues.set(keyPath, hideValues(message, input))
+    if (!issues.has(keyPath)) issues.set(keyPath, hideValues(message, input) + describeFinalNewline(input))
   }
 
   return { issues }

@@ -5,7 +5,7 @@ import type { SettingValue, SettingValues } from '@quorate/core'
 import type { SettingsSection } from '@quorate/core/internal'
 import type { CmapValue } from '../cmap/values.ts'
 import { convertValue } from '../live-config/convert.ts'
-import { hideValues } from '../live-config/problems.ts'
+import { describeFinalNewline, hideValues } from '../live-config/problems.ts'
 import { Shape } from '../live-config/shape.ts'
 
 /** A new value, as the map or the operator gave it. `undefined` stands for the default. */
@@ -49,7 +49,7 @@ export function checkChanges(
 
   const merged = schema?.merge(values, converted)
   for (const [property, reason] of merged?.rejected ?? []) {
-    rejected.set(property, hideValues(reason, converted))
+    rejected.set(property, hideValues(reason, converted) + describeFinalNewline(converted[property]))
   }
 
   const accepted = Object.keys(converted).filter((property) => !rejected.has(property))
