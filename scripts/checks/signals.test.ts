@@ -61,7 +61,7 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
   const cases: Cases = {
     'AdminClient.events': (options) => connection.events(options),
     'BoundReplica.read': (options) => replica.with({}).read(() => 0, options),
-    'ConfigMap.changes': (options) => iterateChanges(map, unused, { prefix: '' }, options),
+    'ConfigMap.changes': (options) => iterateChanges(map, unused, { prefix: 'a' }, options),
     'Connection.sync': (options) => connection.sync(options),
     HoldLock: (options) => lockHolder(replica)('a', 'me', options),
     'JobClient.changes': (options) => jobs.changes(options).next(),
@@ -145,6 +145,28 @@ test('every call that takes { signal } rejects other forms, and shows the correc
     }
 
     equal(unclear, [])
+  }))
+
+/** The calls that check only their signal. */
+const acceptsAnyName = [
+  // Our own code passes further options through these.
+  /^(Nodes\.|LockSession\.open\(calls\)\.(list|pages|query|stream)$|ServiceNode\.settings|openNode|spawnLeased)/,
+  // The signal is all that these have.
+  /^(checkSignalOption|ConfigMap\.changes)$/,
+]
+
+test('every call that takes { signal } rejects an option that it does not know', () =>
+  withCases(async (cases) => {
+    const accepted: string[] = []
+    for (const [name, call] of Object.entries(cases)) {
+      if (acceptsAnyName.some((pattern) => pattern.test(name))) continue
+
+      const outcome = (async () => call({ misspelt: 1 } as never))().then(() => 'no error', String)
+      const message = await Promise.race([outcome, setImmediate('no immediate error')])
+      if (!message.includes('misspelt')) accepted.push(`${name}: ${message}`)
+    }
+
+    equal(accepted, [])
   }))
 
 test('without a majority, every client call settles as soon as its signal aborts', () =>

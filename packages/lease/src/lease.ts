@@ -8,7 +8,7 @@
 // before the timer fires. A lease therefore checks the clock whenever somebody reads its signal. Timers
 // also stop while the host is suspended, so it checks at least once a second.
 
-import { allowManyListeners, checkSignalOption } from '@quorate/util'
+import { allowManyListeners, checkOptions } from '@quorate/util'
 import { SuspendMeter } from './suspend-meter.ts'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
@@ -109,7 +109,7 @@ export class Lease implements HeldLease, Disposable {
   #cancelTimer = (): void => {}
 
   constructor(options: LeaseOptions) {
-    checkSignalOption(options)
+    checkOptions(options, { expiry: true, within: true, signal: true, stopMsMax: true, clock: true })
 
     this.#options = options
     this.#clock = options.clock ?? systemClock

@@ -1,12 +1,12 @@
 import { allowManyListeners } from './listeners.ts'
-import { checkSignalOption } from './signal-option.ts'
+import { checkOptions } from './option-names.ts'
 
 /** Resolves after `ms`, or earlier when the signal fires. */
 export function pause(
   ms: number,
   options: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
-  checkSignalOption(options)
+  checkOptions(options, { signal: true })
   const { signal } = options
   if (signal?.aborted) return Promise.resolve()
 

@@ -6,13 +6,14 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
-import { checkSignalOption, QuorateError } from '@quorate/core'
-import { otherBuildError } from '@quorate/core/internal/tools'
+import { QuorateError } from '@quorate/core'
+import { messageOf, otherBuildError } from '@quorate/core/internal/tools'
 import { openAndHold, privateFileMode } from '../disk.ts'
 import { OtherBuildError } from '../errors.ts'
 import { type CheckedBackup, checkBackup } from './check-backup.ts'
 import { InvalidBackupError, wrongFileError } from './errors.ts'
 import type { LongWork } from './long-work.ts'
+import { checkLongWork } from './long-work.ts'
 
 const standardInput = '-'
 
@@ -38,7 +39,7 @@ export interface Backup extends CheckedBackup, AsyncDisposable {
  * @throws the signal's reason, if the signal fires
  */
 export async function openBackup(file: string, work: LongWork = {}): Promise<Backup> {
-  checkSignalOption(work)
+  checkLongWork(work)
 
   const handle = await openSeekable(file, work).catch((cause: Error) => {
     work.signal?.throwIfAborted()
@@ -96,7 +97,7 @@ function malformedError(file: string, { message }: InvalidBackupError): QuorateE
 }
 
 function readFailedError(file: string, cause: Error): QuorateError {
-  const message = `The backup ${describeSource(file)} cannot be read: ${cause.message}`
+  const message = `The backup ${describeSource(file)} cannot be read: ${messageOf(cause)}`
   return new QuorateError('StorageFailed', message, { cause })
 }
 

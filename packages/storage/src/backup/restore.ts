@@ -15,7 +15,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { checkSignalOption, QuorateError, type Storage } from '@quorate/core'
+import { QuorateError, type Storage } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/internal/tools'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
 import { listContents, lockFolder } from '../directory.ts'
@@ -23,6 +23,7 @@ import { syncPath } from '../disk.ts'
 import { openStorage } from '../open-storage.ts'
 import { checkPathForRoot } from '../root-access.ts'
 import type { LongWork } from './long-work.ts'
+import { checkLongWork } from './long-work.ts'
 
 /** Entries are written in batches of about this size, because larger writes would need too much memory. */
 const batchPayloadBytes = 1024 * 1024
@@ -47,7 +48,7 @@ export async function restore(
   options: NewGroupOptions,
   work: LongWork = {},
 ): Promise<NewGroup> {
-  checkSignalOption(work)
+  checkLongWork(work)
   checkPathForRoot(
     path,
     'Restore as that user, or into a directory that belongs to root, like all folders above it',

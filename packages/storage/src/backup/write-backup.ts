@@ -5,14 +5,15 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { type FileHandle, link, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { checkSignalOption, QuorateError, type Replica } from '@quorate/core'
-import { endOf } from '@quorate/core/internal/tools'
+import { QuorateError, type Replica } from '@quorate/core'
+import { endOf, messageOf } from '@quorate/core/internal/tools'
 import { isDataDirectory } from '../directory.ts'
 import { privateFileMode, syncPath } from '../disk.ts'
 import { checkBackup } from './check-backup.ts'
 import { encodeBackup } from './encode-backup.ts'
 import { InvalidBackupError } from './errors.ts'
 import type { LongWork } from './long-work.ts'
+import { checkLongWork } from './long-work.ts'
 
 export interface BackupSummary {
   readonly file: string
@@ -43,7 +44,7 @@ export interface BackupSummary {
  * @throws the signal's reason, if the signal fires while the file is being written
  */
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
-  checkSignalOption(work)
+  checkLongWork(work)
 
   const stored = await replica.admin.capture({ signal: work.signal })
   return writeBackup(resolve(file), encodeBackup(stored), work)
@@ -66,7 +67,7 @@ export async function writeBackup(
   blocks: AsyncIterable<Uint8Array>,
   work: LongWork = {},
 ): Promise<BackupSummary> {
-  checkSignalOption(work)
+  checkLongWork(work)
   checkOutsideDataDirectory(dirname(file))
   checkAbsent(file)
 
@@ -161,7 +162,7 @@ function notWrittenError(file: string, cause: Error): QuorateError {
 
   const isInvalid = cause instanceof InvalidBackupError
   const code = isInvalid ? 'Malformed' : 'StorageFailed'
-  const problem = isInvalid ? cause.problem : cause.message
+  const problem = isInvalid ? cause.problem : messageOf(cause)
 
   const message = `The backup ${file} could not be written: ${problem}. No file was left`
   return new QuorateError(code, message, { cause })
@@ -169,7 +170,7 @@ function notWrittenError(file: string, cause: Error): QuorateError {
 
 function notDurableError(file: string, cause: Error): QuorateError {
   const message =
-    `The backup ${file} is complete, but a power failure could still delete it: ${cause.message}. ` +
+    `The backup ${file} is complete, but a power failure could still delete it: ${messageOf(cause)}. ` +
     'Copy it to another disk'
   return new QuorateError('StorageFailed', message, { cause })
 }

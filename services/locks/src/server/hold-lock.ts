@@ -5,8 +5,8 @@
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
-import { defaultGraceMs, renewalDelayMs, termMs } from '@quorate/client/internal/shared'
-import { checkSignalOption, type HeldLease, Rejection } from '@quorate/core'
+import { checkOptions, defaultGraceMs, renewalDelayMs, termMs } from '@quorate/client/internal/shared'
+import { type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease, SuspendMeter } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
 import { nodeClientName, type SessionLease } from '../machine/sessions.ts'
@@ -50,7 +50,7 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
   const renewals = new Renewals(batchDelayMs, async (sessions) => replica.submit.keepAlive(sessions))
 
   return async (lock, holder, options = {}) => {
-    checkSignalOption(options)
+    checkOptions(options, { signal: true, wait: true })
     const { signal = new AbortController().signal, wait = true } = options
     signal.throwIfAborted()
 

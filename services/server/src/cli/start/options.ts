@@ -2,6 +2,7 @@
 // production and in-playground.ts for development.
 
 import type { Machine } from '@quorate/core'
+import type { OptionNames } from '@quorate/util'
 import type { Logger } from 'pino'
 import type { NodeOptions, OpenNode } from '../../node/node.ts'
 
@@ -61,6 +62,27 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
    */
   readonly signal?: AbortSignal | undefined
 }
+
+export const startOptionNames: readonly string[] = Object.keys({
+  group: true,
+  storage: true,
+  inMemory: true,
+  dev: true,
+  operator: true,
+  port: true,
+  host: true,
+  directPort: true,
+  configPrefix: true,
+  log: true,
+  examples: true,
+  policy: true,
+  acceptHistory: true,
+  advertise: true,
+  allowedHosts: true,
+  insecure: true,
+  tls: true,
+  signal: true,
+} satisfies OptionNames<StartOptions>)
 
 /** The options of `StartedNode.drain`. */
 export interface NodeDrainOptions {

@@ -1,14 +1,15 @@
 // Starts a node inside an application's process. `serve` builds on this, adding a command line, signal
 // handling and systemd integration.
 
-import { checkSignalOption, type Machine, type Replica } from '@quorate/core'
+import type { Machine, Replica } from '@quorate/core'
+import { checkCallOptions } from '@quorate/core/internal/tools'
 import { createLog } from '../../overload/log-limits.ts'
 import type { Service } from '../../service/define-service.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { openLog } from '../log.ts'
 import { runInPlayground } from './in-playground.ts'
 import { runOnCorosync } from './on-corosync.ts'
-import type { NodeDrainOptions, RunningNode, StartOptions } from './options.ts'
+import { type NodeDrainOptions, type RunningNode, type StartOptions, startOptionNames } from './options.ts'
 
 /** The result of `startNode`. */
 export interface StartedNode<M extends Machine> extends AsyncDisposable {
@@ -54,8 +55,8 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
  * ```
  *
  * @throws {CorosyncError} if Corosync is not running or does not admit this user
- * @throws {QuorateError} `BadOption` without `storage`, `inMemory` or `dev`, `Aborted` if the signal cancels the
- * startup, or any other error from `openReplica`
+ * @throws {QuorateError} `BadOption` for an unknown option or without `storage`, `inMemory` or `dev`,
+ * `Aborted` if the signal cancels the startup, or any other error from `openReplica`
  * @throws {Error} if the data directory, the socket or a port is in use or not accessible. Nothing stays open
  * after an error
  */
@@ -63,7 +64,7 @@ export async function startNode<M extends Machine>(
   service: Service<M>,
   options: StartOptions = {},
 ): Promise<StartedNode<M>> {
-  checkSignalOption(options)
+  checkCallOptions(options, startOptionNames)
   const { dev = false, group = service.machine.name, configPrefix } = options
 
   // The string 'false' from an environment variable is truthy. Every host would then run its own development
@@ -106,7 +107,7 @@ function createStartedNode<M extends Machine>(
   })
 
   async function drain(options: NodeDrainOptions = {}): Promise<void> {
-    checkSignalOption(options)
+    checkCallOptions(options, ['deadlineMs', 'signal'])
 
     if (!isClosed) firstDrain ??= running.drain?.(options)
     await firstDrain
