@@ -128,4 +128,53 @@ test('a client that hangs up is not logged as an error', async () => {
   equal(group.errors, [])
 })
 
+test("an input that the service turns into a value that the log cannot carry is the service's bug", async () => {
+  const visits = defineMachine({
+    name: 'visits',
+    version: 1,
+    initial: () => ({}),
+    inputs: { visit: z.string().transform((text) => new URL(text)), note: z.unknown() },
+    reducers: { visit() {}, note() {} },
+  })
+  const visitService = defineService({ machine: visits, commands: { visit: 'client', note: 'client' } })
+  const errors: string[] = []
+  const log = pino({ level: 'error' }, { write: (line) => void errors.push(line) })
+  await using group = await DevGroup.open(visitService, { log, limits: patientLimits, showsBugs: false })
+
+  async function post(command: string, payload: string, key?: string): Promise<string> {
+    const headers = { 'content-type': 'application/json', ...(key && { 'idempotency-key': key }) }
+    const response = await group
+      .node(1)
+      .app.inject({ method: 'POST', url: `/commands/${command}`, headers, payload })
+    const { code, outcome, message } = response.json().error
+    return `${response.statusCode} ${code} ${message} ${outcome}`
+  }
+
+  for (const key of [undefined, 'once']) {
+    match(await post('visit', '"http://example.test"', key), /^500 bad-command .*'visit'/)
+    match(errors.pop() ?? '', /command 'visit'.*URL/)
+
+    // A client's own input that is too deep is still the client's mistake, also just below the limit.
+    for (const levels of [500, 550]) {
+      match(await post('note', '['.repeat(levels) + ']'.repeat(levels), key), /^400 bad-request .*'note'/)
+    }
+  }
+  equal(errors, [])
+})
+
+test('both errors of a failed `using` block reach the log and the developer', async () => {
+  function failTwice(): never {
+    using _ = { [Symbol.dispose]: secretBug }
+    throw new Error('no paper')
+  }
+  const failing = defineService({ machine, queries: { failTwice } })
+  await using group = await DevGroup.open(failing, { log: null, limits: patientLimits, showsBugs: true })
+
+  const response = await group.node(1).app.inject({ method: 'POST', url: '/queries/failTwice' })
+
+  const { message, stack } = response.json().error
+  match(message, 'no paper, secret')
+  match(stack, /no paper.*secretBug/s)
+})
+
 test.run()

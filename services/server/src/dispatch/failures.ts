@@ -4,9 +4,9 @@
 // The outcome tells the client whether a failed command may have taken effect. Status 503 promises that the
 // request was not applied and never will be, while 504 means that it may have been applied or still could be.
 
-import { reasonOf } from '@quorate/client/base'
 import type { Codec } from '@quorate/client/internal'
 import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
+import { reasonOf, stackOf } from '@quorate/util'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
 import type { RejectionOptions } from '../service/rejection-options.ts'
@@ -133,8 +133,7 @@ export class Failures {
 
     if (!this.#showsBugs) return { status, code, message: `${message}. The log of this node has the details` }
 
-    const { stack } = Object(cause) as Partial<Error>
-    return { status, code, message: `${message}: ${reasonOf(cause)}`, details: { stack } }
+    return { status, code, message: `${message}: ${reasonOf(cause)}`, details: { stack: stackOf(cause) } }
   }
 }
 
@@ -204,6 +203,29 @@ export function wrapQueryError(name: string, error: unknown): unknown {
   if (isExpected) return error
 
   return new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, error)
+}
+
+/** The log allows 500 levels, some of which go to the envelopes of a command and to the operation's fields. */
+const safeInputLevels = 450
+
+/**
+ * Wraps the error for a command that the log cannot carry in a `ServiceBug`, and returns other errors unchanged.
+ * The log carries all types that a client can send, so the client is to blame only if its input is too deep.
+ */
+export function wrapEncodingError(command: string, clientInput: unknown, error: unknown): unknown {
+  const isUnserializable = error instanceof QuorateError && error.code === 'Unserializable'
+  if (!isUnserializable || isDeeperThan(clientInput, safeInputLevels)) return error
+
+  const message = `The service has given the command '${command}' an input that the log cannot carry`
+  return new ServiceBug(500, 'bad-command', message, error)
+}
+
+function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return false
+  if (levels === 0) return true
+
+  const children = value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
+  return children.some((child) => isDeeperThan(child, levels - 1))
 }
 
 /** The replica's errors that the client caused. */

@@ -21,7 +21,7 @@ import { hasShare } from '../../overload/limits.ts'
 import type { Call, QueryCall } from '../../service/call.ts'
 import { fillPage, listAfter, type PageEntry, type PageInput } from '../../service/pages.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { type Progress, progressAfter } from '../failures.ts'
+import { type Progress, progressAfter, wrapEncodingError } from '../failures.ts'
 import type { CallRequest, CheckedCall, Peer } from '../request.ts'
 import type { Instance } from '../services.ts'
 import { submitBlocking } from './blocking-command.ts'
@@ -340,7 +340,7 @@ export class CommandCall extends ReadCall implements Call {
       return result
     } catch (error) {
       this.progress = this.#progressAfterFailure(error, retryOn)
-      throw error
+      throw wrapEncodingError(name, this.#checked === null ? input : this.#checked.input.original, error)
     }
   }
 
