@@ -3,7 +3,7 @@
 
 export { checkUnrestricted } from './access/prefixes.ts'
 export { condition } from './adapters/http/conditions.ts'
-export { hasShare } from './overload/limits.ts'
+export { bodyBytesFor, hasShare } from './overload/limits.ts'
 export { cliName } from './service/cli-name.ts'
 export { pageLengthMax, reportNames } from './service/pages.ts'
 export { checkQuota } from './service/reports.ts'

@@ -9,6 +9,9 @@ const mebi = 1024 * 1024
 const jobsCeiling = 100_000
 const openRunsCeiling = 250_000
 
+/** The highest value to which `jobSizeMax` can be set. */
+export const jobSizeCeiling = 1_000_000
+
 const timersPerJob = 4
 
 /** An open run has one timer, and its account may have another. */
@@ -30,7 +33,7 @@ function advancedLimit(defaultValue: number, description: string, ceiling?: numb
 export const settings = z.object({
   // Limits on jobs.
   jobsMax: limit(20_000, 'Number of jobs', jobsCeiling),
-  jobSizeMax: advancedLimit(100_000, "Characters of one job's specification, as JSON", 1_000_000),
+  jobSizeMax: advancedLimit(100_000, "Characters of one job's specification, as JSON", jobSizeCeiling),
   specBytesMax: advancedLimit(64 * mebi, 'Estimated memory of the specifications of all jobs together'),
 
   // Limits on runs and their output.

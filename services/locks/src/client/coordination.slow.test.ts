@@ -138,4 +138,12 @@ test('a watch does not fall behind if a lock changes faster than the client can 
   equal(paths, ['/watches/locks/locks'])
 })
 
+test('a request can name 64 locks with the longest names, whatever their characters', async ({ client }) => {
+  const names = Array.from({ length: 64 }, (_, index) => `${index}`.padEnd(512, '€'))
+
+  await using lock = await client.acquire(names)
+
+  is(Object.keys(lock.tokens).length, names.length)
+})
+
 test.run()

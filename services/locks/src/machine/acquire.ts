@@ -18,7 +18,7 @@ import {
 import { checkKind, type Draft, enqueue, findHold, lockOf, removeHolder } from './tables.ts'
 
 /** Maximum number of locks in one request, so that no request takes long to apply. */
-const wantsMax = 64
+export const wantsMax = 64
 
 const waitMsMax = 365 * 24 * 3_600_000
 

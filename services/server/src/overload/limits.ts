@@ -9,6 +9,12 @@ import { RequestError } from '../errors.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
+/** JSON may escape any character as `\uXXXX`. */
+const bytesPerCharacterMax = 6
+
+/** Returns an `inputBytesMax` with room for this many characters, in addition to an ordinary body. */
+export const bodyBytesFor = (characters: number): number => bodyBytesMax + bytesPerCharacterMax * characters
+
 /** After this long, a search returns what it has found, and the client can continue with another request. */
 export const searchMs = 1_000
 

@@ -2,7 +2,7 @@
 // watches `attempts` for runs, calls `renewAttempt` while it works on one, and then calls `endAttempt`.
 
 import { type Identity, RequestError } from '@quorate/server'
-import { strict } from '@quorate/server/conventions'
+import { bodyBytesFor, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { jobName } from '../../machine/job-spec.ts'
 import type { Applications } from '../../runner/applications.ts'
@@ -15,6 +15,8 @@ const assignment = z.discriminatedUnion('type', [
 ])
 
 type Assignment = z.input<typeof assignment>
+
+const messageLengthMax = 1_000
 
 const attemptFields = {
   run: runId,
@@ -61,10 +63,12 @@ export const attemptCommands = {
   endAttempt: define.command({
     ...localCommand,
     summary: 'Reports how a run has ended',
+    // The output that fits into a renewal must also fit beside a message.
+    inputBytesMax: bodyBytesFor(messageLengthMax),
     input: strict({
       ...attemptFields,
       ok: z.boolean(),
-      message: z.string().max(1_000).optional().describe('Why it has failed'),
+      message: z.string().max(messageLengthMax).optional().describe('Why it has failed'),
     }),
     result: z.void(),
     run({ run, token, node: assignedBy, ...outcome }, { context, identity, node }) {

@@ -4,10 +4,11 @@
 import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
 import { type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
-import { checkUnrestricted, condition, hasShare, strict } from '@quorate/server/conventions'
+import { bodyBytesFor, checkUnrestricted, condition, hasShare, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { jobName, jobSpec } from '../../machine/job-spec.ts'
 import { checkSpec, measureChange } from '../../machine/jobs.ts'
+import { jobSizeCeiling } from '../../machine/settings.ts'
 import { define } from '../define.ts'
 import { isInState, toJobDetails, toJobInfo } from '../job-info.ts'
 import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
@@ -35,12 +36,16 @@ const auditedFields = [
   'request.headerFiles',
 ]
 
+/** The setting `jobSizeMax` decides how large a job may be, so its routes must never be the lower limit. */
+const inputBytesMax = bodyBytesFor(jobSizeCeiling)
+
 export const jobCommands = {
   put: define.command({
     summary: 'Creates or replaces a job',
     role: 'operator',
     names: accessedNames,
     audit: ['job', 'paused', ...auditedFields.map((field) => `spec.${field}`)],
+    inputBytesMax,
     input: strict({
       job: jobName,
       spec: jobSpec,
@@ -166,6 +171,7 @@ export const jobQueries = {
     summary: 'Makes those checks of put or delete that do not depend on other jobs, and measures the change',
     role: 'operator',
     names: accessedNames,
+    inputBytesMax,
     input: strict({ job: jobName, spec: jobSpec.optional().describe('Default: the job would be deleted') }),
     result: z.array(
       z

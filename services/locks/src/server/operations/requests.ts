@@ -2,12 +2,13 @@
 // status. They check that the caller may use the session, and leave all other decisions to the machine.
 
 import type { QueryCall } from '@quorate/server'
-import { strict } from '@quorate/server/conventions'
+import { bodyBytesFor, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import type { RequestName, RequestStatus } from '../../machine/acquire.ts'
+import { wantsMax } from '../../machine/acquire.ts'
 import { rejectDeadlock } from '../../machine/deadlock.ts'
 import type { locks } from '../../machine/machine.ts'
-import { lockName } from '../../machine/names.ts'
+import { lockName, nameLengthMax } from '../../machine/names.ts'
 import { idLengthMax } from '../../machine/rejections.ts'
 import { type ReadonlyLockState, requestKey } from '../../machine/state.ts'
 import { checkOwner, checkReader, define } from '../define.ts'
@@ -50,6 +51,7 @@ export const requestCommands = {
     summary: 'Requests locks, which are granted in one step. A repeated id continues the existing request',
     names: ({ wants }) => ({ locks: wants.map(({ lock }) => lock) }),
     waits: true,
+    inputBytesMax: bodyBytesFor(wantsMax * nameLengthMax),
     input: strict({
       ...requestFields,
       wants: z.array(want).min(1),
