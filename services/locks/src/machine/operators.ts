@@ -7,7 +7,15 @@ import type { LockContext } from './events.ts'
 import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { revoke, terminate } from './sessions.ts'
-import { type AuditRecord, keyAfter, lockPrefix, ordinal, type Request, separator } from './state.ts'
+import {
+  type AuditRecord,
+  keyAfter,
+  lockPrefix,
+  ordinal,
+  type ReadonlyLockState,
+  type Request,
+  separator,
+} from './state.ts'
 import { clearDelay, type Draft, lockOf } from './tables.ts'
 
 type OperatorInput = {
@@ -53,7 +61,7 @@ export function forceReleaseByToken(
 }
 
 /** Returns `null` if nobody holds the lock. */
-function findHighestToken({ tokens }: Draft, lock: string): number | null {
+export function findHighestToken({ tokens }: Pick<ReadonlyLockState, 'tokens'>, lock: string): number | null {
   const prefix = lockPrefix(lock)
   let highestToken: number | null = null
 

@@ -69,6 +69,10 @@ export const lockInfo = z
       .describe(
         'Cluster time until which the lock is blocked after a holder has lost its session; otherwise 0',
       ),
+    highestToken: z
+      .number()
+      .nullable()
+      .describe('Highest fencing token of all holders, which `forceRelease` takes; `null` if there are none'),
     values: z.record(z.string(), z.string()).describe('Named values, which stay after the release'),
     holders: z.array(requestInfo).describe('The first holders, sorted by session and owner'),
     waiters: z.array(requestInfo).describe('The first waiters, in the order of the queue'),

@@ -4,6 +4,7 @@
 import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
 import { pageLengthMax } from '@quorate/server/conventions'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
+import { findHighestToken } from '../machine/operators.ts'
 import { reject } from '../machine/rejections.ts'
 import {
   countRequests,
@@ -81,6 +82,7 @@ function buildLockInfo(state: ReadonlyLockState, name: string, limit: number): L
     sharers,
     waiting,
     delayedUntilMs,
+    highestToken: findHighestToken(state, name),
     values: collectValues(state, name),
     holders: [...truncateToPage(showRequests(state, state.holders, name, limit))],
     waiters: [...truncateToPage(showRequests(state, state.queues, name, limit))],

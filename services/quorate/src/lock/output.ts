@@ -20,6 +20,12 @@ export function formatLockSummary(info: LockInfo): string {
 export function formatLockDetails(info: LockInfo): string {
   const lines = [formatLockSummary(info)]
 
+  // Nodes of 0.2.0 do not send this field.
+  const { highestToken = null } = info
+  if (highestToken !== null && !info.holders.some(({ token }) => token === highestToken)) {
+    lines.push(`  latest  token ${highestToken}, of a holder that is not listed`)
+  }
+
   for (const holder of info.holders) lines.push(`  holder  ${describeRequest(holder)}`)
   for (const waiter of info.waiters) lines.push(`  waiter  ${describeRequest(waiter)}`)
   for (const [name, value] of Object.entries(info.values)) {

@@ -28,6 +28,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
     sharers: 0,
     waiting: 1,
     delayedUntilMs: 0,
+    highestToken: granted.tokens.x,
     values: {},
     holders: [
       {

@@ -86,4 +86,32 @@ test('a release with a token is rejected until all nodes are upgraded, and check
   equal(await release(upgraded, { lock: 'backup', token }), [200, { requests: 1 }])
 })
 
+test('a lock with more holders than are shown can be released with its highest token', async () => {
+  await using group = await openGroup(newService)
+  await using client = new LockClient({ urls: [await group.node.listen(0)], deadlineMs: hangLimitMs })
+  const replica = group.node.replica.part('locks' as never) as unknown as LockReplica
+  const wants = [{ mode: 'shared', lock: 'backup' }] as const
+  const options = { owner: '', waitMs: null, value: null, reentrant: false, detectDeadlock: false }
+  is((await client.get('backup')).highestToken, null)
+
+  // Holders are sorted by session, so the latest one is not among the first 1,000.
+  for (const [session, length] of [
+    ['ann', 1_000],
+    ['bob', 1],
+  ] as const) {
+    await replica.submit.openSession({ id: session, client: session, ttlMs: 300_000, lockDelayMs: 0 })
+    const acquire = (id: string) => replica.submit.acquire({ session, id, wants, ...options, owner: id })
+    await Promise.all(Array.from({ length }, (_, index) => acquire(`${index}`)))
+  }
+  const token = replica.state.lastToken
+  const { holders, highestToken } = await client.get('backup')
+  const [summary] = await Array.fromAsync(client.list())
+
+  equal(
+    [holders.some((holder) => holder.token === token), highestToken, summary?.highestToken],
+    [false, token, token],
+  )
+  is(await client.forceRelease('backup', { token }), 1_001)
+})
+
 test.run()
