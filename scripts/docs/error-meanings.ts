@@ -8,6 +8,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
     "The service's function `authenticate` threw an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
   'bad-result': 'A query or watch returned something that cannot be sent, such as an iterator.',
+  'bad-command': 'A schema or an operation turned the input into a value that the log cannot carry.',
   'body-too-large':
     'The body exceeds the limit of the route, by default 64 KiB, or has more than 65,536 JSON values.',
   conflict: 'The name or the addresses of a joining host do not fit the cluster.',
@@ -51,6 +52,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'query-failed': 'A query or watch threw an error.',
   'reducer-failed': 'A reducer threw an error other than a `Rejection`. Its changes were undone.',
   'schema-failed': 'The schema of an input is asynchronous, or threw an error.',
+  'open-prefix':
+    'A prefix of a new identity ends in a letter or digit. End it with a separator, or set `allowLongerNames`.',
   'other-permissions': 'The identity exists with another role or other prefixes.',
   outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',

@@ -126,7 +126,7 @@ test('Patroni and Traefik run on etcd', async () => {
   for (const [name, ...permissions] of [
     ['root', '--role', 'operator'],
     ['patroni', '--role', 'client', '--keys', '/patroni/'],
-    ['traefik', '--role', 'reader', '--keys', 'traefik'],
+    ['traefik', '--role', 'reader', '--keys', 'traefik', '--allow-longer-names'],
   ] as [string, ...string[]][]) {
     passwords[name] = (await hosts.quorate('token', 'create', name, ...permissions)).trim()
   }

@@ -108,6 +108,38 @@ test("the audit log records an operator's job changes and runs, but no variables
   )
 })
 
+test('a prefix that ends in a letter needs --allow-longer-names, but only for a new identity', async () => {
+  const permissions = ['app', '--role', 'client', '--keys', 'app']
+  const createToken = ['token', 'create', ...permissions]
+  const issueCertificate = (name: string) => ['tls', 'client', ...permissions, '--out', `${path}-${name}`]
+  is((await asRoot('tls', 'enable')).code, 0)
+
+  for (const args of [createToken, issueCertificate('first')]) {
+    const { code, out, problems } = await asRoot(...args)
+    equal([code, out], [usageExitCode, []])
+    match(problems.join(), /'app\/'.*--allow-longer-names/)
+  }
+
+  is((await asRoot(...issueCertificate('second'), '--allow-longer-names')).code, 0)
+  for (const args of [createToken, ['token', 'create', 'app'], issueCertificate('third')]) {
+    is((await asRoot(...args)).code, 0)
+  }
+
+  await asRoot('token', 'revoke', 'app')
+  is((await asRoot(...createToken, '--allow-longer-names')).code, 0)
+  await asRoot('token', 'revoke', 'app')
+  await asRoot('tls', 'disable')
+})
+
+test('an identity can have the maximum number of the longest prefixes', async () => {
+  const prefixes = Array.from({ length: 100 }, (_, index) => ['--keys', `${index}`.padEnd(1_024, '/')])
+
+  const { problems } = await asRoot('token', 'create', 'wide', '--role', 'client', ...prefixes.flat())
+
+  equal(problems, [])
+  await asRoot('token', 'revoke', 'wide')
+})
+
 test('invalid arguments create no token', async () => {
   for (const [args, code] of [
     [['new'], notFoundExitCode],

@@ -59,4 +59,24 @@ test('a revoked identity is removed from the metadata after a day', async () => 
   assert.deepEqual([...group.replica.metadata.records.keys()], ['identity/bob'])
 })
 
+test('a new identity cannot have a prefix that ends in a letter or digit, unless longer names are meant', async () => {
+  await using group = await open()
+  const { identities } = group
+  const withPrefix = (prefix: string) => ({ ...reader, prefixes: { keys: ['shop/'], locks: [prefix] } })
+
+  for (const prefix of ['app', 'tenant/1', 'café', 'cafe\u0301', '店']) {
+    await assert.rejects(identities.addToken('bob', prefix, withPrefix(prefix)), { code: 'open-prefix' })
+  }
+  assert.equal(identities.list().length, 1)
+
+  for (const [index, prefix] of ['app/', 'app-', 'app.', ''].entries()) {
+    await identities.addToken(`closed${index}`, `closed${index}`, withPrefix(prefix))
+  }
+
+  // Once the identity exists, it gets further tokens as before.
+  await identities.addToken('bob', 'second', { ...withPrefix('app'), allowLongerNames: true })
+  await identities.addToken('bob', 'third', withPrefix('app'))
+  assert.equal(identities.findName('third'), 'bob')
+})
+
 test.run()

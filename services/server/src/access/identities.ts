@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { IdentityInfo, Permissions } from '@quorate/client'
 import { checkSignalOption, type OnceOptions, type Replica } from '@quorate/core'
+import { checkOptions } from '@quorate/util'
 import { RequestError } from '../errors.ts'
 import {
   type Credential,
@@ -28,7 +29,13 @@ export interface Holder extends Permissions, Pick<Credential, 'expiresAtMs'> {
 /** The options of `Identities.addToken`. By default, the token has no restrictions and never expires. */
 export interface TokenOptions
   extends Pick<Permissions, 'role'>,
-    Partial<Pick<Permissions, 'prefixes'> & Pick<Credential, 'expiresAtMs'>> {}
+    Partial<Pick<Permissions, 'prefixes'> & Pick<Credential, 'expiresAtMs'>>,
+    PrefixOptions {}
+
+export interface PrefixOptions {
+  /** Lets a new identity have a prefix that ends in a letter or digit. `app` then also admits `apple`. */
+  readonly allowLongerNames?: boolean | undefined
+}
 
 /** The permissions that root has on the group's hosts. */
 export const allPermissions: Permissions = { role: 'operator', prefixes: null }
@@ -99,13 +106,14 @@ export class Identities {
    *
    * @param permissions `null` to keep the permissions of an existing identity
    * @param by name of the identity that requested the change
-   * @throws {RequestError} `not-found`, `other-permissions`, `credential-in-use`, `too-many-credentials`
+   * @throws {RequestError} `not-found`, `other-permissions`, `open-prefix`, `credential-in-use`, `too-many-credentials`
    */
   async add(
     name: string,
     permissions: Permissions | null,
     credential: Credential,
     by: string,
+    { allowLongerNames = false }: PrefixOptions = {},
   ): Promise<IdentityInfo> {
     // Pruning one record for each new credential is enough to keep them from piling up.
     await this.#store.pruneOne()
@@ -126,6 +134,7 @@ export class Identities {
       const { role, prefixes } = granted
       const keepsPermissions = role === current?.role && isDeepStrictEqual(prefixes, current.prefixes)
       if (valid.length > 0 && !keepsPermissions) throw otherPermissions(name)
+      if (!keepsPermissions && !allowLongerNames) checkPrefixEnds(prefixes)
 
       if (valid.some(isSame)) return current as IdentityRecord
       if (valid.length >= credentialsMax) throw tooManyCredentials(name)
@@ -142,13 +151,12 @@ export class Identities {
    *
    * @throws {RequestError} the same errors as `add`
    */
-  async addToken(
-    name: string,
-    token: string,
-    { role, prefixes = null, expiresAtMs = null }: TokenOptions,
-  ): Promise<void> {
+  async addToken(name: string, token: string, options: TokenOptions): Promise<void> {
+    checkOptions(options, { role: true, prefixes: true, expiresAtMs: true, allowLongerNames: true })
+    const { role, prefixes = null, expiresAtMs = null, allowLongerNames } = options
+
     const credential = { kind: 'token', sha256: hashToken(token), expiresAtMs } as const
-    await this.add(name, { role, prefixes }, credential, name)
+    await this.add(name, { role, prefixes }, credential, name, { allowLongerNames })
   }
 
   /**
@@ -285,3 +293,20 @@ const tooManyCredentials = (name: string): RequestError =>
     'too-many-credentials',
     `'${name}' already has ${credentialsMax} tokens and certificates. Revoke some of them`,
   )
+
+/** A combining mark belongs to the letter before it. */
+const endsInLetterOrDigit = /[\p{L}\p{M}\p{N}]$/u
+
+/** @throws {RequestError} `open-prefix` if a prefix admits names that its author has probably not thought of */
+function checkPrefixEnds(prefixes: Permissions['prefixes']): void {
+  for (const [kind, list] of Object.entries(prefixes ?? {})) {
+    const prefix = list.find((candidate) => endsInLetterOrDigit.test(candidate))
+    if (prefix === undefined) continue
+
+    const message =
+      `The prefix '${prefix}' of ${kind} also admits longer names, such as '${prefix}2'. ` +
+      `End it with a separator, as in '${prefix}/'. If you mean those names too, add --allow-longer-names, ` +
+      'or allowLongerNames in a request'
+    throw new RequestError(400, 'open-prefix', message)
+  }
+}

@@ -34,7 +34,11 @@ test('a folder lists its keys and counts its subfolders, page by page and within
   const [item] = await list({ prefix: 'app/c' })
   equal(item?.type === 'key' && item.preview, { value: `x${'ä'.repeat(49)}` })
 
-  const token = await group.createToken('shop', { role: 'reader', prefixes: { keys: ['app/a/1', 'app/b/'] } })
+  const token = await group.createToken('shop', {
+    role: 'reader',
+    prefixes: { keys: ['app/a/1', 'app/b/'] },
+    allowLongerNames: true,
+  })
   equal(await listNames({}, token), ['app/ 2'])
   equal(await listNames({ prefix: 'app/' }, token), ['app/a/ 1', 'app/b/ 1'])
   equal(await listNames({ text: '2' }, token), [])

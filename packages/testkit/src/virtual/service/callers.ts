@@ -143,13 +143,14 @@ export class Callers<S extends AnyService> {
   async #createTokens(name: string, caller: SimulatedCaller<S>, random: Random): Promise<() => string> {
     const { cluster, options } = this.#state
     const { role = 'client', prefixes = null } = caller
+    const permissions = { role, prefixes, allowLongerNames: true }
     const firstToken = `${name}-first`
     const secondToken = `${name}-second`
     const expiresAtMs = Date.now() + tokenTtlMsMin + random.below(options.durationMs ?? defaultDurationMs)
 
     await cluster.callNode(1, async ({ service: { identities } }) => {
-      await identities.addToken(name, firstToken, { role, prefixes, expiresAtMs })
-      await identities.addToken(name, secondToken, { role, prefixes })
+      await identities.addToken(name, firstToken, { ...permissions, expiresAtMs })
+      await identities.addToken(name, secondToken, permissions)
     })
 
     return () => (Date.now() < expiresAtMs ? firstToken : secondToken)

@@ -77,7 +77,12 @@ test('a full idempotency key quota is reported, and does not block an unrestrict
 
   await using group = await DevGroup.open(definition, { log: null, limits: patientLimits, insecure: false })
   await group.createToken('ann', { role: 'client', token: 'ann' })
-  await group.createToken('team', { role: 'operator', token: 'team', prefixes: { things: ['a'] } })
+  await group.createToken('team', {
+    role: 'operator',
+    token: 'team',
+    prefixes: { things: ['a'] },
+    allowLongerNames: true,
+  })
   await group.createToken('admin', { role: 'operator', token: 'admin' })
 
   const { app, replica, service } = group.node(1)

@@ -20,7 +20,7 @@ test('only identities without prefixes see node settings and problems, and only 
 
   const operator = await group.createToken('ann', { role: 'operator' })
   const reader = await group.createToken('bob', { role: 'reader' })
-  const restricted = await group.createToken('eve', { role: 'reader', prefixes: { keys: ['a'] } })
+  const restricted = await group.createToken('eve', { role: 'reader', prefixes: { keys: ['a/'] } })
 
   const { app, service } = group.node(1)
   const get = async (url: string, token: string): Promise<string> =>

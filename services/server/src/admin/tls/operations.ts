@@ -15,7 +15,13 @@ import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { define, onceOptions, unsequencedCommand } from '../define.ts'
-import { credentialFields, identityInfo, identityName, parsePermissions } from '../tokens/operations.ts'
+import {
+  credentialBytesMax,
+  credentialFields,
+  identityInfo,
+  identityName,
+  parsePermissions,
+} from '../tokens/operations.ts'
 
 const publicKeyHeader = '-----BEGIN PUBLIC KEY-----'
 
@@ -95,6 +101,7 @@ export const tlsCommands = (prefixKinds: readonly string[]) => ({
     ...unsequencedCommand,
     summary: 'Issues a client certificate, and creates its identity if it is new. Needs a proven identity',
     audit: ['identity', 'role', 'prefixes', 'ttlMs'],
+    inputBytesMax: credentialBytesMax(prefixKinds),
     input: strict({
       identity: identityName,
       publicKey: z.string().max(1_024).describe('Public key of ECDSA P-256, in PEM'),
@@ -115,7 +122,7 @@ export const tlsCommands = (prefixKinds: readonly string[]) => ({
       // The identity stores only the certificate's hash.
       const sha256 = hashCertificate(new X509Certificate(cert))
       const credential = { kind: 'certificate', sha256, expiresAtMs } as const
-      const holder = await node.identities.add(name, permissions, credential, identity.name)
+      const holder = await node.identities.add(name, permissions, credential, identity.name, fields)
       return { ...holder, cert }
     },
   }),

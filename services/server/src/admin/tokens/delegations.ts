@@ -41,7 +41,10 @@ export const delegationCommands = (prefixKinds: readonly string[]) => ({
     ...commandOptions,
     summary: "Creates a short-lived token through the operator's socket, or lets its holder renew it",
     audit: ['role', 'prefixes'],
-    input: strict({ sha256: tokenHash, ...credentialFields(prefixKinds) }).omit({ ttlMs: true }),
+    input: strict({ sha256: tokenHash, ...credentialFields(prefixKinds) }).omit({
+      ttlMs: true,
+      allowLongerNames: true,
+    }),
     result: delegation,
     async run({ sha256, ...fields }, call) {
       checkMayChange(call, sha256)

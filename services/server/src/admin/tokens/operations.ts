@@ -13,6 +13,7 @@ import { delegationPrefix } from '../../access/identities.ts'
 import { identityRoles } from '../../access/rules.ts'
 import { tokenPrefix } from '../../access/tokens.ts'
 import { RequestError } from '../../errors.ts'
+import { bodyBytesFor } from '../../overload/limits.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, onceOptions, readCurrent, unsequencedCommand } from '../define.ts'
 
@@ -65,9 +66,16 @@ export const tokenHash = z
   .regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits in lower case')
   .describe(`SHA-256 of the token, which must be long and random, and start with ${tokenPrefix}`)
 
+const prefixLengthMax = 1_024
+const prefixesPerKindMax = 100
+
+/** Returns the `inputBytesMax` of a request with `credentialFields`. */
+export const credentialBytesMax = (prefixKinds: readonly string[]): number =>
+  bodyBytesFor(prefixKinds.length * prefixesPerKindMax * prefixLengthMax)
+
 /** Returns the input fields that all requests for a new credential share. */
 export function credentialFields(prefixKinds: readonly string[]) {
-  const prefixList = z.array(z.string().max(1_024)).max(100).optional()
+  const prefixList = z.array(z.string().max(prefixLengthMax)).max(prefixesPerKindMax).optional()
   const listsByKind = Object.fromEntries(prefixKinds.map((kind) => [kind, prefixList]))
 
   return {
@@ -79,6 +87,12 @@ export function credentialFields(prefixKinds: readonly string[]) {
       .optional()
       .describe(
         'Restricts the identity to names with these prefixes. It has no access to kinds that are omitted',
+      ),
+    allowLongerNames: z
+      .boolean()
+      .optional()
+      .describe(
+        'Lets a new identity have a prefix that ends in a letter or digit. `app` then also admits `apple`',
       ),
     ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Default: no limit'),
   }
@@ -160,6 +174,7 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
     ...unsequencedCommand,
     summary: 'Adds a token to an identity, and creates the identity if it is new. Needs a proven identity',
     audit: ['identity', 'role', 'prefixes', 'ttlMs'],
+    inputBytesMax: credentialBytesMax(prefixKinds),
     input: strict({ identity: identityName, sha256: tokenHash, ...credentialFields(prefixKinds) }),
     result: identityInfo,
     run({ identity: name, sha256, ...fields }, { identity, node }) {
@@ -167,7 +182,7 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
 
       const expiresAtMs = fields.ttlMs === undefined ? null : Date.now() + fields.ttlMs
       const credential = { kind: 'token', sha256, expiresAtMs } as const
-      return node.identities.add(name, parsePermissions(name, fields), credential, identity.name)
+      return node.identities.add(name, parsePermissions(name, fields), credential, identity.name, fields)
     },
   }),
 
@@ -204,7 +219,9 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
       if (isLocal) {
         node.identities.addLocally(sha256, { name, role, prefixes, expiresAtMs })
       } else {
-        await node.identities.add(name, { role, prefixes }, { kind: 'token', sha256, expiresAtMs }, name)
+        // The client already has these prefixes.
+        const credential = { kind: 'token', sha256, expiresAtMs } as const
+        await node.identities.add(name, { role, prefixes }, credential, name, { allowLongerNames: true })
       }
 
       return { url: node.pageUrl, expiresAtMs, isLocal }

@@ -229,7 +229,7 @@ export function toCliError(error: unknown, service: ServiceInfo): unknown {
 }
 
 function chooseExitCode({ code }: ServiceError): number {
-  if (code === 'bad-request') return exitCodes.usage
+  if (code === 'bad-request' || code === 'open-prefix') return exitCodes.usage
   if (code === 'not-found') return exitCodes.notFound
   return exitCodes.failure
 }

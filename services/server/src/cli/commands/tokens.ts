@@ -128,6 +128,13 @@ export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly 
     )
   }
 
+  if (prefixKinds.length > 0) {
+    command.option(
+      '--allow-longer-names',
+      "accept a prefix that ends in a letter or digit: 'app' admits 'apple'",
+    )
+  }
+
   command.option('--expires <duration>', 'TTL, such as 12h or 90d', parseTtl)
 }
 
@@ -148,6 +155,8 @@ export function readCredentialOptions(command: AnyCommand, prefixKinds: readonly
     role: command.getOptionValue('role'),
     prefixes: prefixesByKind.size === 0 ? undefined : Object.fromEntries(prefixesByKind),
     ttlMs: command.getOptionValue('expires'),
+    // Nodes of 0.2.0 reject this field even if it is `undefined`.
+    ...(command.getOptionValue('allowLongerNames') === true && { allowLongerNames: true }),
   }
 }
 
