@@ -250,7 +250,7 @@ function ReleaseDialog({ lock, onClose }: { readonly lock: LockInfo; onClose(): 
   const { lock: name, holders, waiters } = lock
   const soleHolder = holders.length === 1 ? holders[0] : undefined
   const whoLoses = soleHolder ? `${describeRequester(soleHolder)} loses` : 'All holders lose'
-  const token = Math.max(...holders.map((holder) => holder.token ?? 0))
+  const token = lock.highestToken ?? 0
 
   return (
     <ConfirmDialog
