@@ -1,4 +1,5 @@
 // Day-two operations for a user's service on three hosts: a bad build, a new host, and removing the package.
+// The last tests check what its unit has in common with that of the package.
 
 import { is, match, not } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
@@ -141,6 +142,56 @@ test('removing the package warns, and the service can still restart and uninstal
 
   await host(3).run('systemctl restart notes; notes call add; notes uninstall')
   await host(3).run('test ! -e /usr/local/lib/notes')
+})
+
+for (const [unit, port] of [
+  ['quorate', 8090],
+  ['notes', 8091],
+] as const) {
+  test(`the journal keeps every line of a burst from the unit ${unit}`, async () => {
+    // By default, the journal keeps at most 60,000 lines of a unit in 30 s. Real requests would be too slow
+    // to exceed that on a busy host, so another process of the unit prints the lines.
+    const dropIn = `/etc/systemd/system/${unit}.service.d/burst.conf`
+    host(2).write(dropIn, '[Service]\nExecStartPre=/usr/bin/seq --format=Audit:%%g 100000\n')
+
+    await host(2).run(`systemctl daemon-reload; systemctl restart ${unit}
+      rm ${dropIn}; systemctl daemon-reload; journalctl --sync`)
+
+    is(await host(2).run(`journalctl --unit=${unit} --output=cat | grep -c '^Audit:[0-9]'`), '100000\n')
+  })
+
+  test(`the unit ${unit} names a line of its private settings that systemd drops`, async () => {
+    const settings = `/etc/default/${unit}`
+    await host(2).run(`chmod 600 ${settings}; sed -i '1i export QUORATE_JOB_KINDS=none' ${settings}`)
+
+    const { code } = await host(2).exec(`systemctl restart ${unit}`)
+    await host(2).run(`sed -i 1d ${settings}; systemctl restart ${unit}`)
+
+    is(code, 1)
+    await untilOutput(2, `journalctl --unit=${unit} --priority=err`, /line 1: .*"export"/)
+  })
+
+  test(`without procps, a reload of the unit ${unit} loads a renewed certificate`, async () => {
+    const pem = `/etc/${unit}.pem`
+    const issue = (name: string): string =>
+      `openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=${name} -keyout - >${pem}
+      chown ${unit} ${pem}; chmod 600 ${pem}`
+    const readSubject = `openssl s_client -connect 127.0.0.1:${port} </dev/null | grep ^subject=`
+    await host(2).run(`apt remove procps; test ! -e /bin/kill; ${issue('first')}
+      printf 'QUORATE_PORT=${port}\\nQUORATE_TLS_CERT=${pem}\\nQUORATE_TLS_KEY=${pem}\\n' >>/etc/default/${unit}
+      systemctl restart ${unit}`)
+    await untilOutput(2, readSubject, /CN ?= ?first/)
+
+    await host(2).run(`${issue('renewed')}; systemctl reload ${unit}`)
+
+    await untilOutput(2, readSubject, /CN ?= ?renewed/)
+  })
+}
+
+test('the service starts without a settings file', async () => {
+  await host(2).run('rm /etc/default/quorate; systemctl restart quorate')
+
+  is(await host(2).run('systemctl is-active quorate'), 'active\n')
 })
 
 test.run()

@@ -2,13 +2,13 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { test } from 'uvu'
-import { equal, is, match, throws } from 'uvu/assert'
+import { equal, is, match, not, throws } from 'uvu/assert'
 import { counterService } from '../counter.test-support.ts'
 import { createCli, nodeids } from './command-line/index.ts'
 import { addNodeOptions } from './command-line/nodes.ts'
@@ -85,14 +85,52 @@ test('a host name that no request can have is rejected', () => {
   parse('a_b.example.com 10.0.0.1 fd00::1')
 })
 
-test('a settings file is rejected if its byte order mark hides a variable from systemd', () => {
-  const path = join(temporaryFolder('settings'), 'counter')
+/** Returns the error of a node whose unit has this settings file, or '' if it would start. */
+function checkSettings(content: string | Uint8Array): string {
+  const folder = temporaryFolder('credentials')
+  writeFileSync(join(folder, 'environment-file'), content)
 
-  writeFileSync(path, '\ufeff# A comment\nQUORATE_PORT=1\n')
-  checkSettingsFile(path)
+  try {
+    checkSettingsFile('counter', { CREDENTIALS_DIRECTORY: folder })
+    return ''
+  } catch (error) {
+    return (error as Error).message
+  }
+}
 
-  writeFileSync(path, '\ufeffQUORATE_PORT=1\n')
-  throws(() => checkSettingsFile(path), /byte order mark.*QUORATE_PORT/)
+for (const [name, content, problem] of [
+  ['export', '# No jobs.\nexport QUORATE_JOB_KINDS=hunter2\n', /line 2: .*"export"/],
+  ['a byte order mark', '\ufeffQUORATE_PORT=1\n', /line 1: .*byte order mark/],
+  ['a colon', 'A=1\r\n\r\nPASSWORD: hunter2\r\n', /line 3: .*NAME=VALUE/],
+  ['an invalid name', 'A="1\n2"\nQUORATE-PORT=1\n2FA=hunter2', /line 3: .*\n.*line 4: /],
+  ['a shell command', '. /etc/default/common\n', /line 1: .*NAME=VALUE/],
+  ['an unclosed quote', "A='hunter2\nB=1\n", /line 1: .*quote/],
+  ['a quote that a later line closes', 'A="hunter2\nQUORATE_PORT="1"\n', /line 1: .*QUORATE_PORT/],
+  ['a backslash after a value', 'A=hunter2\\\nQUORATE_PORT=1\n', /line 1: .*QUORATE_PORT/],
+  ['a backslash after a comment', '# See C:\\\nQUORATE_PORT=1\n', /line 2: .*backslash/],
+  ['a value in Latin-1', Buffer.from('A=1\nB=hunter2\xe4\n', 'latin1'), /line 2: .*UTF-8/],
+  ['UTF-16', Buffer.from('\ufeffA=1\nB=2\n', 'utf16le'), /^[^\n]*\n[^\n]*line 1: .*UTF-8[^\n]*$/],
+] as const) {
+  test(`a settings file with ${name} is rejected, without its values`, () => {
+    const message = checkSettings(content)
+
+    match(message, problem)
+    match(message, '/etc/default/counter')
+    not.match(message, 'hunter2')
+  })
+}
+
+test('a settings file is accepted if systemd reads all of it', () => {
+  for (const content of [
+    '',
+    '\ufeff# A comment\nQUORATE_PORT=1\n',
+    "  ; export A=1\n\t\n A = it's \\\n  long\r\nKEY='a\nexport b\n'\nEMPTY=\nB=\ufffd",
+    '#A=1 \\\n#  2 \\\n\nB=1\n',
+    Buffer.from('# J\xfcrgen\nA=1\n', 'latin1'),
+    readFileSync(new URL('../../../../debian/quorate.default', import.meta.url)),
+  ]) {
+    is(checkSettings(content), '')
+  }
 })
 
 test.run()

@@ -1,12 +1,14 @@
 // Checks that a node has understood its environment variables. A misspelt option is an error, but a misspelt
 // variable would have no effect, and the node would run with the default that its operator meant to replace.
 
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { findSimilarName } from '@quorate/core/internal'
 import leven from 'leven'
 import type { Logger } from 'pino'
 import { type AnyCommand, createCli, UsageError } from './command-line/index.ts'
 import { addNodeOptions } from './command-line/nodes.ts'
-import { findMarkedVariable } from './host/settings.ts'
+import { findDroppedLines, locateSettings } from './host/settings.ts'
 
 const prefix = 'QUORATE_'
 
@@ -47,14 +49,23 @@ export function checkVariables(node: AnyCommand, log: Pick<Logger, 'warn'>): voi
   if (misspellings.length > 0) throw new UsageError(misspellings.join(' '))
 }
 
-/** @throws {UsageError} if systemd would drop a variable of this `EnvironmentFile` */
-export function checkSettingsFile(path: string): void {
-  const name = findMarkedVariable(path)
-  if (name === undefined) return
+/**
+ * Checks the settings file of a service's unit. Only root can read that file, so the unit passes a copy as a
+ * credential (see debian/quorate.service). A node without that credential has nothing to check.
+ *
+ * @throws {UsageError} if systemd has dropped a line
+ */
+export function checkSettingsFile(service: string, env: NodeJS.ProcessEnv = process.env): void {
+  const credentials = env['CREDENTIALS_DIRECTORY']
+  if (credentials === undefined) return
 
-  throw new UsageError(
-    `${path} starts with a byte order mark, so systemd ignores ${name}. Save the file without the mark.`,
-  )
+  const copy = join(credentials, 'environment-file')
+  if (!existsSync(copy)) return
+
+  const problems = findDroppedLines(readFileSync(copy)).map(({ line, reason }) => `line ${line}: ${reason}.`)
+  if (problems.length === 0) return
+
+  throw new UsageError([`systemd drops a part of ${locateSettings(service)}.`, ...problems].join('\n'))
 }
 
 function listVariables(command: AnyCommand): string[] {

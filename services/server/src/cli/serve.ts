@@ -36,7 +36,6 @@ import {
 } from './command-line/index.ts'
 import { checkSettingsFile, checkVariables } from './environment.ts'
 import { isJournal } from './host/journal.ts'
-import { locateSettings } from './host/settings.ts'
 import { type LogFormat, openLog } from './log.ts'
 import type { StartOptions } from './start/options.ts'
 import { type StartedNode, startNode } from './start/start-node.ts'
@@ -347,7 +346,7 @@ async function runNodeProcess<M extends Machine, Own>(
 
   try {
     checkVariables(cli, log)
-    if (isJournal()) checkSettingsFile(locateSettings(cliName()))
+    checkSettingsFile(cliName())
 
     await runUntilStopped(program, options, log)
   } catch (error) {

@@ -1,14 +1,21 @@
 // Reads a service's settings file in /etc/default, which holds the environment of its systemd unit.
 
+import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 
 /** Matches a single-quoted or double-quoted part of a value, with the spaces that follow it. */
 const quotedPart = /(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*/gs
 
-/** Matches `NAME=VALUE`, where the value consists of any number of quoted parts and an unquoted rest. */
-const assignment = new RegExp(
-  String.raw`^[ \t]*(?<name>\w+)[ \t]*=[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<rest>(?:[^\r\n\\]|\\.)*)`,
-  'gms',
+/** A value consists of any number of quoted parts and an unquoted rest. Both can span lines. */
+const valueSyntax = String.raw`[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<rest>(?:[^\r\n\\]|\\.)*)`
+
+/** Matches `NAME=VALUE`. */
+const assignment = new RegExp(String.raw`^[ \t]*(?<name>\w+)[ \t]*=${valueSyntax}`, 'gms')
+
+/** Matches whatever systemd reads next: a comment, or a name, which need not be valid or have a value. */
+const statement = new RegExp(
+  String.raw`(?<comment>\ufeff?[#;][^\r\n]*)|(?<name>[^ \t\r\n][^=\r\n]*)(?:=${valueSyntax})?`,
+  'gs',
 )
 
 const doubleQuotedEscape = /\\(["\\`$\n])/g
@@ -27,11 +34,6 @@ export function readSettings(name: string): Readonly<Record<string, string>> {
 export function readEnvironmentFile(path: string): Readonly<Record<string, string>> {
   // Like systemd, we allow any bytes in a comment.
   return parseSettings(new TextDecoder().decode(readIfPermitted(path)))
-}
-
-/** Returns the name of a variable that follows a byte order mark. systemd ignores such a variable. */
-export function findMarkedVariable(path: string): string | undefined {
-  return /^\ufeff[ \t]*(\w+)[ \t]*=/.exec(readIfPermitted(path).toString())?.[1]
 }
 
 function readIfPermitted(path: string): Buffer {
@@ -65,4 +67,50 @@ function parseAssignment({ groups = {} }: RegExpMatchArray): [name: string, valu
 function resolveEscapes(value: string, pattern: RegExp): string {
   // An escaped newline continues the value on the next line.
   return value.replace(pattern, (_, character) => (character === '\n' ? '' : character))
+}
+
+export interface DroppedLine {
+  /** Counts from 1. */
+  readonly line: number
+
+  /** Says why, and what to do. It never quotes a value, which may be a secret. */
+  readonly reason: string
+}
+
+/** Finds the lines of an `EnvironmentFile=` that have no effect, or that hide other lines from systemd. */
+export function findDroppedLines(content: Buffer): DroppedLine[] {
+  const notUtf8 = 'it is not UTF-8, so systemd ignores the whole file. Convert it, for example with iconv'
+  if (content.includes(0)) return [{ line: 1, reason: notUtf8 }]
+
+  const text = content.toString()
+  const droppedLines: DroppedLine[] = []
+
+  for (const { 0: source, index, groups = {} } of text.matchAll(statement)) {
+    if (groups['comment'] !== undefined) continue
+
+    const earlierLines = text.slice(0, index).split('\n')
+    const hasInvalidBytes = source.includes('\ufffd') && !isUtf8(content)
+    const reason = hasInvalidBytes ? notUtf8 : findProblem(groups, earlierLines.at(-2) ?? '')
+    if (reason !== undefined) droppedLines.push({ line: earlierLines.length, reason })
+  }
+  return droppedLines
+}
+
+function findProblem(
+  { name = '', quoted = '', rest }: Readonly<Record<string, string | undefined>>,
+  previousLine: string,
+): string | undefined {
+  if (name.startsWith('\ufeff')) return 'it starts with a byte order mark. Save the file without the mark'
+  if (/^export\s/.test(name)) return 'systemd is not a shell. Remove "export"'
+  if (rest === undefined || !/^[A-Za-z_]\w*[ \t]*$/.test(name)) {
+    return 'it must be a comment or NAME=VALUE, with only letters, digits and _ in the name'
+  }
+
+  // systemd continues a comment in this way before version 254.
+  if (/^[ \t]*[#;].*\\$/.test(previousLine)) return 'the comment above it ends with a backslash. Remove that'
+  if (/^["']/.test(rest)) return 'its value takes up the rest of the file. Close the quote'
+
+  const hiddenName = /\n[ \t]*(QUORATE_\w+)=/.exec(quoted + rest)?.[1]
+  if (hiddenName === undefined) return undefined
+  return `its value includes the line of ${hiddenName}. Close the quote, or remove the final backslash`
 }

@@ -128,9 +128,11 @@ User=${name}
 Environment=NODE_ENV=production QUORATE_STORAGE=${paths.data} QUORATE_OPERATOR=${defaultSocket(group)}
 Environment=QUORATE_DIRECT_PORT=${directPort}
 EnvironmentFile=-${paths.settings}
+LoadCredential=environment-file:${paths.settings}
+SetCredential=environment-file:#
 ExecStart=${paths.cli}
 ExecStartPost=+/bin/sh -c '[ ! -e ${paths.replaced} ] || mv ${paths.replaced} ${paths.previous}'
-ExecReload=/bin/kill -HUP $MAINPID
+ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
 SyslogIdentifier=${name}
 StateDirectory=${group}
 StateDirectoryMode=0700
@@ -142,7 +144,8 @@ RestartSec=1s
 KillMode=mixed
 TimeoutStopSec=80s
 WatchdogSec=10s
-LogRateLimitIntervalSec=0
+LogRateLimitIntervalSec=1s
+LogRateLimitBurst=1000000
 
 CapabilityBoundingSet=
 LockPersonality=yes
