@@ -12,6 +12,9 @@ import type { AttemptResult } from '../machine/state.ts'
 import type { RunAttempt } from './attempt.ts'
 import { readSecret, readSecrets } from './secrets.ts'
 
+/** Time that a proxy has to open a tunnel. It does not limit how long the server may be silent. */
+const tunnelTimeoutMs = 60_000
+
 /**
  * Sends an attempt's request, and writes the response body to its output. Success requires a 2xx status and a
  * complete body, because many servers send the status first and abandon the work on a disconnect.
@@ -25,16 +28,16 @@ export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Prom
   const body = spec.body ?? createDefaultBody(attempt, method)
   const headers = createHeaders(attempt, { ...spec.headers, ...secretHeaders }, body)
 
-  // `agent: false` forces a new connection, because the server may be about to close a pooled one.
-  const request = openRequest(url, { method, headers, agent: false, signal: attempt.lease.signal })
+  const { signal } = attempt.lease
+  const request = openRequest(url, { method, headers, signal })
 
   // Without a listener, an error would crash the process. It still surfaces through `once` or the loop below.
   request.on('error', () => {})
   request.end(body)
 
-  const [response] = (await Promise.race([once(request, 'response'), throwOnClose(request)])) as [
-    IncomingMessage,
-  ]
+  // While a request waits for a proxy's tunnel, it does not react to its own signal.
+  const responded = once(request, 'response', { signal })
+  const [response] = (await Promise.race([responded, throwOnClose(request)])) as [IncomingMessage]
   const { statusCode = 0 } = response
   try {
     for await (const data of response) attempt.output.write(data)
@@ -86,10 +89,16 @@ function createHeaders(
 }
 
 function openRequest(url: string, options: http.RequestOptions): ClientRequest {
-  if (new URL(url).protocol !== 'https:') return http.request(url, options)
+  const isTls = new URL(url).protocol === 'https:'
+  const { Agent, globalAgent, request } = isTls ? https : http
 
-  const tlsOptions = { ...options, secureContext: systemTrust() }
-  return https.request(url, tlsOptions)
+  // A new agent forces a new connection, because the server may be about to close a pooled one. It takes over the
+  // proxy of the global agent, which `NODE_USE_ENV_PROXY` or `http.setGlobalProxyFromEnv` configures.
+  const { proxyEnv } = (globalAgent as https.Agent).options
+  const secureContext = isTls ? systemTrust() : undefined
+  const agent = new Agent({ proxyEnv, secureContext, timeout: tunnelTimeoutMs } as https.AgentOptions)
+
+  return request(url, { ...options, agent })
 }
 
 /** Rejects when the connection closes, the only event if the server responds with a protocol upgrade. */

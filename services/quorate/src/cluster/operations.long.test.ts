@@ -2,6 +2,7 @@
 // the commands on real hosts.
 
 import { writeFileSync } from 'node:fs'
+import { setGlobalProxyFromEnv } from 'node:http'
 import type { JoinTokenInfo } from '@quorate/client'
 import { MemoryNetwork } from '@quorate/core'
 import { combineServices, openNode, type ServiceNode } from '@quorate/server'
@@ -244,6 +245,8 @@ test('only nodes get the roster, and a joining host trusts only the CA that its 
   }
 
   const url = new URL(`https://127.0.0.1:${port}`)
+  // Like all requests to nodes, the download ignores a proxy. This one cannot open a tunnel.
+  using _ = { [Symbol.dispose]: setGlobalProxyFromEnv({ HTTPS_PROXY: `http://${url.host}` }) }
   is(await fetchCa(url, createToken(clusterId, ca)), ca)
 
   const rejection = await fetchCa(url, createToken(clusterId, 'other')).catch(({ message }) => message)

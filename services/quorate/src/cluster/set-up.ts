@@ -385,6 +385,8 @@ export async function fetchCa(url: URL, { caHash }: JoinToken): Promise<string> 
   let ca = ''
   try {
     const request = get(new URL('/tls/ca', url), {
+      // Like all requests to nodes, this one must not use the global agent's proxy.
+      agent: false,
       rejectUnauthorized: false,
       signal: AbortSignal.timeout(caDownloadTimeoutMs),
     })
