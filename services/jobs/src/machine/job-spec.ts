@@ -8,6 +8,7 @@ import { durationForm, formatDuration, parseDuration, parseSize } from '@quorate
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import { lockName } from '@quorate/locks/internal/names'
 import { z } from 'zod'
+import { explainLongStep } from './long-steps.ts'
 
 const dayMs = 86_400_000
 const mebibyte = 2 ** 20
@@ -33,15 +34,35 @@ const positiveDuration = duration.refine((value) => parseDuration(value) > 0, 'm
 const durationOfAtLeast = (minimum: string) =>
   duration.refine((value) => parseDuration(value) >= parseDuration(minimum), `must be at least ${minimum}`)
 
-const localTime = z.iso.datetime({ local: true })
+/** The form in which a time enters the log, and which the machines of all releases can read. */
+const storedInstant = z.iso.datetime({ offset: true })
 
-const instant = z.iso.datetime({
-  offset: true,
-  error: ({ input }) =>
-    localTime.safeParse(input).success
-      ? `must have a time zone, such as ${input}Z for UTC (got '${input}')`
-      : `must be a time such as 2027-01-01T02:00:00Z (got '${input}')`,
-})
+const isStoredInstant = (text: string): boolean => storedInstant.safeParse(text).success
+
+/** Converts other forms of a time, such as `2027-01-01 03:00+0100`. Returns any other string unchanged. */
+function normalizeInstant(text: string): string {
+  if (isStoredInstant(text)) return text
+
+  try {
+    return Temporal.Instant.from(text).toString()
+  } catch (error) {
+    if (error instanceof RangeError) return text
+    throw error
+  }
+}
+
+function explainInstant(text: string): string {
+  const inUtc = normalizeInstant(`${text}Z`)
+  if (isStoredInstant(inUtc)) return `must have a time zone, such as ${inUtc} for UTC (got '${text}')`
+
+  return `must be a time such as 2027-01-01T02:00:00Z (got '${text}')`
+}
+
+const instant = z
+  .string()
+  .overwrite(normalizeInstant)
+  .refine(isStoredInstant, { error: ({ input }) => explainInstant(`${input}`) })
+  .meta({ format: 'date-time' })
 
 /** Name of a job, tag, user or handler. */
 export const word = z
@@ -365,7 +386,7 @@ function* findContradictions(spec: Readonly<Record<string, unknown>>): Iterable<
   const { cron, timeZone } = spec as JobFields
   if (cron !== undefined) {
     const problem = cronProblem(cron, timeZone)
-    if (problem !== undefined) yield problem
+    if (problem !== undefined) yield explainLongStep(cron) ?? problem
   }
 }
 

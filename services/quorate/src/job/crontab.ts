@@ -44,6 +44,9 @@ type Variables = Record<string, string>
 const userEntryPattern = /^(?<schedule>@\w+|(?:\S+\s+){4}\S+)\s+(?<command>.+)$/
 const systemEntryPattern = /^(?<schedule>@\w+|(?:\S+\s+){4}\S+)\s+(?<user>\S+)\s+(?<command>.+)$/
 
+/** Matches the start of a command or user that is in fact a sixth time field, such as `*`, `1-5` or `MON`. */
+const surplusField = /^([\d*?]|sun|mon|tue|wed|thu|fri|sat)([\d*?,/#L-]|sun|mon|tue|wed|thu|fri|sat)*(\s|$)/i
+
 const defaultShell = '/bin/sh'
 
 /**
@@ -118,6 +121,13 @@ class LineTranslator {
   #translateEntry(line: string, entry: Entry): string {
     if (entry.schedule === '@reboot') {
       return this.#skip(line, 'a job cannot run when a host starts. Leave this line in the crontab')
+    }
+
+    if (!entry.schedule.startsWith('@') && surplusField.test(entry.user ?? entry.command)) {
+      return this.#skip(
+        line,
+        "it has more than five time fields. Write this job by hand: its 'cron' may start with the seconds if its time zone is UTC, and 'every' takes an interval such as 10s",
+      )
     }
 
     // We would read `fri-sun` as Friday to Sunday, whereas cron reads it as the empty range 5-0.

@@ -22,6 +22,7 @@ import { decodeText, describeFile, formatCount, readFileOrInput } from '../text.
 import { applyChanges, checkChanges, formatChange, type PlannedChange, planChanges } from './changes.ts'
 import { findCrontabOwner, isSystemCrontab, translateCrontab } from './crontab.ts'
 import { findSecrets } from './crontab-heuristics.ts'
+import { findHostTimeZone } from './host-time-zone.ts'
 import { warnAboutJobs } from './output.ts'
 import { formatJobFile, type Jobs, parseJobFile, toFileJob } from './yaml.ts'
 
@@ -150,7 +151,13 @@ function parseTimeZone(timeZone: string): string {
 }
 
 async function importCrontabs(path: string, options: ImportOptions, io: Io): Promise<void> {
-  const timeZone = options.timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone
+  const timeZone = options.timeZone ?? findHostTimeZone()
+  if (timeZone === null) {
+    throw new UsageError(
+      "The name of this host's time zone is unknown. Give it, as in --time-zone Europe/Berlin.",
+    )
+  }
+
   const sections = [importNotes]
   const jobNames = new Set<string>()
   let skippedCount = 0

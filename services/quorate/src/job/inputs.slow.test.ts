@@ -1,5 +1,7 @@
 // Jobs that would not do what their author meant are rejected or reported, wherever they enter.
 
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { JobClient, type JobSpec } from '@quorate/client'
 import { protocolVersions } from '@quorate/core/internal'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
@@ -136,6 +138,117 @@ test('import warns that nobody gets mail, but succeeds', async () => {
 
   equal([withMail.code, withoutMail.code, withoutMail.problems], [0, 0, ''])
   match(withMail.problems, /line 1: .*no mail/)
+})
+
+test('import skips an entry with more than five time fields', async () => {
+  for (const schedule of ['*/10 * * * * *', '0 30 2 * * 1-5', '0 0 9 * * MON-FRI', '0 0 9 1 * ? 2099']) {
+    for (const [user, ...options] of [
+      ['', '--user=ann'],
+      ['root ', '--system'],
+    ]) {
+      const { code, text, problems } = await importCrontab(`${schedule} ${user}poll\n`, ...options)
+
+      equal([code, text.includes('command:')], [1, false], schedule)
+      match(problems, /line 1: skipped .*more than five time fields/)
+    }
+  }
+})
+
+test('import keeps a command that only starts like a time field', async () => {
+  const { text } = await importCrontab('0 2 * * * 7z a b\n0 2 * * * monit\n@daily 42\n', '--user=ann')
+
+  equal(Object.keys(parseJobFile(text, 'imported')), ['42', '7z', 'monit'])
+})
+
+for (const [schedule, meaning, interval] of [
+  ['*/90 * * * *', '0 * * * *', '90m'],
+  ['30 */48 * * *', '30 0 * * *', '48h'],
+  ['5,10-50/120 3 * * *', '5,10 3 * * *', '120m'],
+  ['0 0 */45 * *', '0 0 1 * *', '45d'],
+  ['0 0 * * */14', '0 0 * * 0', '14d'],
+  ['0 0 1 */24 *', '0 0 1 1 *', '730d'],
+] as const) {
+  test(`the error about '${schedule}' suggests what cron does with it, or an interval`, async () => {
+    const imported = await importCrontab(`${schedule} poll\n`, '--user=ann')
+    const added = await finish('job', 'add', 'a', '--cron', schedule, '--', 'poll')
+
+    for (const message of [imported.problems, added.problems.join()]) {
+      match(message, `cron reads it as '${meaning}'`)
+      match(message, `every: ${interval}`)
+    }
+
+    is((await importCrontab(`${meaning} poll\n`, '--user=ann')).code, 0)
+    equal(parseJobFile(`a: { command: poll, every: ${interval} }`, 'file')['a']?.every, interval)
+  })
+}
+
+async function importWithTz(tz: string) {
+  const original = process.env['TZ']
+  process.env['TZ'] = tz
+
+  try {
+    return await runWithInput('0 2 * * * a\n0 3 * * * b\n', 'import', 'crontab', '-', '--user=ann')
+  } finally {
+    if (original === undefined) delete process.env['TZ']
+    else process.env['TZ'] = original
+  }
+}
+
+test("import finds the host's time zone if TZ names a file", async () => {
+  const zoneFile = join(directory, 'zoneinfo/Asia/Tokyo')
+  mkdirSync(join(zoneFile, '..'), { recursive: true })
+  writeFileSync(zoneFile, '')
+  symlinkSync(zoneFile, join(directory, 'localtime'))
+
+  for (const tz of [`:${directory}/localtime`, zoneFile, ':Asia/Tokyo', 'posix/Asia/Tokyo']) {
+    const { code, text } = await importWithTz(tz)
+
+    is(code, 0, tz)
+    is(parseJobFile(text, 'imported')['a']?.timeZone, 'Asia/Tokyo')
+  }
+})
+
+test('import asks once for a time zone that has no name', async () => {
+  writeFileSync(join(directory, 'copied-localtime'), '')
+
+  for (const tz of ['CET-1CEST', 'JST-9', 'Mars/Olympus', `:${directory}/copied-localtime`, ':/nowhere']) {
+    const { code, text, problems } = await importWithTz(tz)
+
+    equal([code, text], [2, ''], tz)
+    match(problems, /^[^\n]*--time-zone Europe\/Berlin[^\n]*\nSee /)
+  }
+})
+
+test('the usual spellings of a time are stored in one form', async ({ client }) => {
+  for (const time of ['2099-01-01T03:00:00+0100', '2099-01-01 03:00:00+01', '2099-01-01T02:00Z']) {
+    await client.put('sent', { command: 'pwd', at: time, expires: time })
+    await finish('job', 'add', 'added', '--replace', '--at', time, '--', 'pwd')
+    await runWithInput(`applied:\n  command: pwd\n  at: ${time}\n`, 'apply', '-', '--yes')
+
+    const at = '2099-01-01T02:00:00Z'
+    equal((await client.get('sent'))?.spec, { command: 'pwd', at, expires: at })
+    for (const name of ['sent', 'added', 'applied']) {
+      const job = await client.get(name)
+      equal([job?.spec.at, job?.next], [at, [Date.parse(at)]])
+      await client.delete(name)
+    }
+  }
+})
+
+test('a time in the full form is stored as it is, so that applying a file again changes nothing', async ({
+  client,
+}) => {
+  const at = '2099-01-01T03:00:00.000+01:00'
+  await client.put('full', { command: 'pwd', at })
+
+  is((await client.get('full'))?.spec.at, at)
+})
+
+test('a time without a zone, or on a day that does not exist, is rejected', async () => {
+  const add = async (at: string) => (await finish('job', 'add', 'a', '--at', at, '--', 'pwd')).problems.join()
+
+  match(await add('2099-01-01 02:00'), /must have a time zone, such as 2099-01-01T02:00:00Z/)
+  match(await add('2099-02-30 02:00Z'), /must be a time/)
 })
 
 test.run()
