@@ -4,7 +4,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
-import type { AnyCommand, Argument, Io, Option } from '@quorate/server/internal/command-line'
+import {
+  type AnyCommand,
+  type Argument,
+  type Io,
+  notDash,
+  type Option,
+} from '@quorate/server/internal/command-line'
 import {
   Faults,
   isSenseless,
@@ -82,11 +88,12 @@ function* fields(): Iterable<Field> {
 
 function classify(own: Field['own'], title: string): Field['kind'] {
   if (title.endsWith('<duration>') && own.parseArg === undefined) return 'duration'
-  if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
+  const takesAnyText = own.parseArg === undefined || own.parseArg === notDash
+  if (takesAnyText) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
 
   try {
     // A duration's parser reads '1' as one second, and returns milliseconds.
-    const [parsed] = [own.parseArg('1', undefined as never)].flat()
+    const [parsed] = [own.parseArg?.('1', undefined as never)].flat()
     if (parsed === 1) return 'number'
     return parsed === 1_000 ? 'seconds' : 'other'
   } catch {

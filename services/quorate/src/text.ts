@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { CliError, type Io, plain } from '@quorate/server/internal/command-line'
 import { readIfExists } from '@quorate/server/internal/commands'
+import { findCompression } from '@quorate/storage/internal/compression'
 import { exitCodes } from './errors.ts'
 
 export interface OutputOptions {
@@ -21,8 +22,22 @@ export function describeFile(file: string): string {
   return file === '-' ? 'The standard input' : file
 }
 
-/** Reads a file, or the standard input if `file` is `-`. */
+/**
+ * Reads a file, or the standard input if `file` is `-`.
+ *
+ * @throws {CliError} if the file is missing or compressed
+ */
 export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array> {
+  const data = await readBytes(file, io)
+
+  const compression = findCompression(data)
+  if (compression === null) return data
+
+  const { name, hint } = compression
+  throw new CliError(exitCodes.failure, `${describeFile(file)} is compressed with ${name}. ${hint}`)
+}
+
+async function readBytes(file: string, io: Io): Promise<Uint8Array> {
   try {
     return await (file === '-' ? io.input() : readFile(file))
   } catch (error) {

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import fsPromises from 'node:fs/promises'
 import { Readable } from 'node:stream'
+import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { QuorateError, type QuorateErrorCode, type Replica } from '@quorate/core'
 import { stateAtEnd, upTo } from '@quorate/core/internal/tools'
 import type { Stored } from '@quorate/core/ports'
@@ -195,6 +196,21 @@ test('other files, missing files and backups with a newer format are rejected', 
 
   const missingFileError = await openBackup(file('none')).catch((thrown: Error) => thrown)
   match(String(missingFileError), /cannot be read: ENOENT/)
+})
+
+test('a compressed backup is rejected with the command that decompresses it', async () => {
+  const intact = readFileSync(file('whole-small'))
+
+  for (const [bytes, command] of [
+    [gzipSync(intact), 'gzip -dc'],
+    [zstdCompressSync(intact), 'zstd -dc'],
+    [Buffer.from('fd377a585a000004', 'hex'), 'xz -dc'],
+    [Buffer.from('BZh91AY&SY'), 'bzip2 -dc'],
+    [Buffer.from('04224d186440', 'hex'), 'lz4 -dc'],
+    [Buffer.from('504b03041400', 'hex'), 'funzip'],
+  ] as const) {
+    await assertRejected(bytes, 'Malformed', new RegExp(`is compressed .*Pipe it through "${command}"`))
+  }
 })
 
 test('if the disk fails while a backup is read, the error names the file', async () => {

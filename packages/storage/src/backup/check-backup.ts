@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import { QuorateError } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
+import { findCompression } from './compression.ts'
 import { decodeBackup } from './decode-backup.ts'
 import { alteredBackupError, InvalidBackupError, truncatedBackupError, wrongFileError } from './errors.ts'
 import { FileCursor } from './file-cursor.ts'
@@ -60,6 +61,11 @@ async function checkPreamble(handle: FileHandle, size: number): Promise<void> {
   const cursor = new FileCursor(handle, 0, size)
   const firstBytes = await cursor.read(Math.min(size, preamble.length))
   if (size === 0) throw new InvalidBackupError('it is empty')
+
+  const compression = findCompression(firstBytes)
+  if (compression !== null) {
+    throw new InvalidBackupError(`it is compressed with ${compression.name}`, compression.hint)
+  }
 
   // Compare only as much as the file has, so that a very short backup is still reported as truncated.
   const actualMagic = firstBytes.subarray(0, magic.length)

@@ -66,7 +66,7 @@ function addPutCommand(parent: Command, io: Io): void {
     .description('set a key to a value, or to the standard input')
     .option('--json', jsonHelp)
     .argument('<key>')
-    .argument('[value]', 'default: the standard input, which may be any file')
+    .argument('[value]', '- or none: the standard input, which may be any file')
     .option(
       '--ttl <duration>',
       'delete the key after this time, such as 5m; at most 1d',
@@ -75,7 +75,7 @@ function addPutCommand(parent: Command, io: Io): void {
     .option('--if-revision <n>', ifRevisionHelp, wholeNumber({ min: 1 }))
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifRevision'))
     .action(async (key, valueArgument, { json, ttl: ttlMs, ifRevision, ifAbsent }, self) => {
-      const value = valueArgument ?? (await readValueFromStdin(io))
+      const value = await readValue(valueArgument, io)
       const condition = ifAbsent ? 'absent' : ifRevision
 
       await withClient(StoreClient, self, io, async (client) => {
@@ -85,15 +85,20 @@ function addPutCommand(parent: Command, io: Io): void {
     })
 }
 
-async function readValueFromStdin(io: Io): Promise<Uint8Array> {
-  if (io.isStdinTerminal) throw new UsageError('VALUE is missing.')
+async function readValue(argument: string | undefined, io: Io): Promise<string | Uint8Array> {
+  if (argument !== undefined && argument !== '-') return argument
 
-  const value = await io.input()
-  if (value.length === 0) {
-    // The standard input is usually empty under cron and systemd, so the user has probably forgotten VALUE.
-    throw new UsageError("VALUE is missing, and the standard input is empty. To set an empty value, give ''.")
+  // The standard input is usually empty under cron and systemd, so an empty one is probably a mistake.
+  const input = io.isStdinTerminal ? new Uint8Array() : await io.input()
+  if (input.length > 0) return input
+
+  if (argument === '-') {
+    throw new UsageError(
+      'The VALUE - means the standard input, but nothing was piped. To set a dash, run: printf - | quorate kv put KEY',
+    )
   }
-  return value
+  if (io.isStdinTerminal) throw new UsageError('VALUE is missing.')
+  throw new UsageError("VALUE is missing, and the standard input is empty. To set an empty value, give ''.")
 }
 
 function addDeleteCommand(parent: Command, io: Io): void {

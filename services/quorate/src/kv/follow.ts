@@ -4,7 +4,7 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { StoreClient, type TrackedChanges } from '@quorate/client'
-import { type Command, type Io, plain, UsageError } from '@quorate/server/internal/command-line'
+import { type Command, type Io, notDash, plain, UsageError } from '@quorate/server/internal/command-line'
 import { durationUpTo } from '@quorate/server/internal/commands'
 import { withClient } from '../connection.ts'
 import { hasErrorCode } from '../errors.ts'
@@ -30,7 +30,7 @@ export function addFollowCommand(parent: Command, io: Io): void {
     .command('follow')
     .description('keep the files of a folder equal to the keys with a prefix, until Ctrl-C')
     .argument('<prefix>', 'ends with a slash. The rest of each key is the path of its file')
-    .requiredOption('--to <dir>', 'the folder')
+    .requiredOption('--to <dir>', 'the folder', notDash)
     .option('--exec <command>', 'run this with sh after all files of a transaction have changed')
     .option(
       '--exec-timeout <duration>',

@@ -3,7 +3,13 @@
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
 import { formatDuration } from '@quorate/client/base'
-import { type Command, type Io, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import {
+  type Command,
+  type Io,
+  notDash,
+  UsageError,
+  wholeNumber,
+} from '@quorate/server/internal/command-line'
 import { readNodeOptions } from '@quorate/server/internal/command-line/nodes'
 import { duration, durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
@@ -183,7 +189,7 @@ function addElectCommand(parent: Command, io: Io): void {
     .description('stand for election and lead until Ctrl-C; without VALUE, print the leader and each change')
     .option('--json', jsonHelp)
     .argument('<election>', 'name of the election, and of its lock')
-    .argument('[value]', 'text that others see, such as an address')
+    .argument('[value]', 'text that others see, such as an address', notDash)
     .option('--timeout <duration>', timeoutHelp, durationUpTo(timeoutDaysMax))
     .option(
       '--ttl <duration>',

@@ -84,7 +84,7 @@ function addCallVerb(cli: Command, service: Service, shell: Shell): void {
     )
     .action((name, inputJson, { idempotencyKey }) =>
       printResults(verb, shell, async function* (calls) {
-        const input = parseInput(inputJson)
+        const input = await readInput(inputJson, shell)
         if (commands.includes(name)) {
           yield await calls.submit(name, input, { idempotencyKey })
         } else {
@@ -103,7 +103,9 @@ function addWatchVerb(cli: Command, service: Service, shell: Shell): void {
 
   const onStartOver = (): void => shell.problem('The watch starts over with the current state')
   verb.action((name, inputJson) =>
-    printResults(verb, shell, (calls) => calls.watch(name, parseInput(inputJson), { onStartOver })),
+    printResults(verb, shell, async function* (calls) {
+      yield* calls.watch(name, await readInput(inputJson, shell), { onStartOver })
+    }),
   )
 }
 
@@ -113,7 +115,7 @@ function addOperationVerb(cli: Command, shell: Shell, { name, description, opera
     .command(name, { hidden: operations.length === 0 })
     .description(description)
     .addArgument(new Argument('<name>').choices(operations))
-    .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
+    .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'; - is the standard input`)
 
   shell.addConnectionOptions(verb)
   return verb
@@ -138,15 +140,15 @@ function rejectNodeOptions(cli: AnyCommand, verb: AnyCommand): void {
   )
 }
 
-function parseInput(text: string | undefined): unknown {
-  if (text === undefined) return undefined
+async function readInput(argument: string | undefined, shell: Shell): Promise<unknown> {
+  if (argument === undefined) return undefined
 
+  const bytes = argument === '-' ? await shell.input() : Buffer.from(argument)
   try {
-    return JSON.parse(text)
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   } catch {
-    throw new UsageError(
-      `The input must be JSON (got ${text}). A string needs double quotes, as in '"text"'.`,
-    )
+    // The input may contain a secret, so the message does not quote it.
+    throw new UsageError(`The input must be JSON. A string needs double quotes, as in '"text"'.`)
   }
 }
 

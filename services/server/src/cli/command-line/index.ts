@@ -7,6 +7,7 @@ import { Command, CommanderError, InvalidArgumentError, type Option } from '@com
 import { isSuppressedError, reasonOf } from '@quorate/util'
 import { exitCodeForSignal, exitCodes } from './exit-codes.ts'
 import type { Io } from './io.ts'
+import { rewriteParserError } from './parser-errors.ts'
 import { print } from './text.ts'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
@@ -100,8 +101,11 @@ export async function runCli(
   { out, err }: CliOutput = standardOutput,
 ): Promise<number> {
   for (const command of flattenCommands(cli)) {
+    const takesArguments = command.registeredArguments.length > 0
+    const outputError = (message: string): void => err(rewriteParserError(message, takesArguments))
+
     command
-      .configureOutput({ writeOut: out, writeErr: err })
+      .configureOutput({ writeOut: out, writeErr: err, outputError })
       .showHelpAfterError(formatHelpHint(command))
       .helpCommand(false)
   }
@@ -111,6 +115,7 @@ export async function runCli(
     activeCommand = command
     handleDoubleDash(command, args)
     rejectEmptyValues(command)
+    rejectFileContents(command)
     rejectInvalidUtf8(args)
   })
 
@@ -169,18 +174,33 @@ export function emptyValueError(name: string): UsageError {
   return new UsageError(`${name} is empty. Is a shell variable unset?`)
 }
 
+/** Rejects a file's contents in place of its path, as in `--key "$(cat key.pem)"`, before an error quotes them. */
+function rejectFileContents(command: AnyCommand): void {
+  const reject = (name: string, value: unknown): void => {
+    if (typeof value !== 'string' || !value.includes('\n')) return
+    throw new UsageError(`${name} must be a path, and not the contents of a file (got several lines).`)
+  }
+
+  for (const [index, argument] of command.registeredArguments.entries()) {
+    if (argument.name() === 'file') reject('<file>', command.processedArgs[index])
+  }
+  for (const option of command.options.filter(({ flags }) => flags.endsWith('<file>'))) {
+    reject(`${option.long}`, command.getOptionValue(option.attributeName()))
+  }
+}
+
 /**
  * Rejects an argument that is not valid UTF-8. Node.js replaces invalid bytes with U+FFFD, so the argument
  * would name something other than what the user meant.
  */
 function rejectInvalidUtf8(args: readonly string[]): void {
-  const suspect = args.find((arg) => arg.includes('\ufffd'))
-  if (suspect === undefined) return
+  const index = args.findIndex((arg) => arg.includes('\ufffd'))
+  if (index === -1) return
 
   // The user may really have passed U+FFFD, which only the raw bytes can tell.
   const rawArgsPath = '/proc/self/cmdline'
   if (existsSync(rawArgsPath) && !isUtf8(readFileSync(rawArgsPath))) {
-    throw new UsageError(`The argument '${suspect}' must be UTF-8 text. Convert it, for example with iconv.`)
+    throw new UsageError(`Argument ${index + 1} must be UTF-8 text. Convert it, for example with iconv.`)
   }
 }
 
@@ -250,6 +270,13 @@ export function wholeNumber({
     const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
     throw new InvalidArgumentError(`It must be a whole number ${range}.`)
   }
+}
+
+/** Parses a value or a path for which `-` would look like a pipe, although the command does not use one. */
+export function notDash(text: string): string {
+  if (text !== '-') return text
+
+  throw new InvalidArgumentError('A dash means the standard input or output, which cannot be used here.')
 }
 
 /** Splits the value of an option into its items, which commas or spaces separate. An item can be empty. */

@@ -8,6 +8,7 @@ import { openStorage } from '@quorate/storage'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
+import { z } from 'zod'
 import { DevGroup, defineService } from '../../index.ts'
 import { setCliName } from '../../service/cli-name.ts'
 import { type AnyCommand, type Io, runWithIo } from '../command-line/index.ts'
@@ -209,6 +210,36 @@ test('check fails for each build that could not take over the data', async () =>
     match(text, message, text)
     is(code, expectedExitCode, text)
   }
+})
+
+test('`call` reads its input from a pipe, and does not repeat an invalid input', async () => {
+  const machine = defineMachine({
+    name: 'mail',
+    version: 1,
+    initial: () => ({ sent: 0 }),
+    inputs: { add: z.object({ by: z.number() }) },
+    reducers: { add: (state, { by }) => (state.sent += by) },
+  })
+  const service = defineService({ machine, commands: { add: 'client' } })
+  await using nodes = await DevGroup.open(service, { log: null })
+
+  async function add(input: string) {
+    const lines: string[] = []
+    const print = async (line: string): Promise<void> => void lines.push(line)
+    const { signal } = new AbortController()
+    const io: Partial<Io> = { out: print, problem: print, input: async () => Buffer.from(input), signal }
+
+    const cli = serveCommand({ service: () => service, name: 'mail', port: 8080, description: '' })
+    addVerbs(cli, service, { port: 8080, group: 'mail', directPort: 18_080 }, io as Io)
+    const code = await runWithIo(cli, ['call', 'add', '-', '--url', nodes.url(1)], io as Io)
+    return { code, text: lines.join('\n') }
+  }
+
+  equal(await add('{ "by": 3 }\n'), { code: 0, text: '3' })
+
+  const invalid = await add('{ password: hunter2 }')
+  is(invalid.code, 2)
+  not.match(invalid.text, 'hunter2')
 })
 
 test.run()

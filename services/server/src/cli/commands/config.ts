@@ -6,7 +6,7 @@ import type { Nodes } from '@quorate/client/base'
 import { connectAdmin } from '@quorate/client/internal'
 import { describeSource } from '@quorate/client/internal/shared'
 import { exitCodes } from '../command-line/exit-codes.ts'
-import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
+import { CliError, type Command, notDash, plain, table, UsageError } from '../command-line/index.ts'
 import type { OutputOptions, Shell } from './shell.ts'
 
 const scopeHelp = `
@@ -58,6 +58,7 @@ export function addConfigCommands(cli: Command, shell: Shell): void {
     .argument(
       '<value>',
       'a duration such as 10m, a size such as 2GiB, a number in the unit of the name, yes or no, or a string',
+      notDash,
     )
     .option('--json', 'print the setting as JSON')
     .addHelpText('after', scopeHelp)

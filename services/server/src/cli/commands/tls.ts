@@ -6,7 +6,7 @@ import { basename } from 'node:path'
 import type { EnabledTls } from '@quorate/client'
 import { type Nodes, resultOf } from '@quorate/client/base'
 import { connectAdmin } from '@quorate/client/internal'
-import { type Command, UsageError } from '../command-line/index.ts'
+import { type Command, notDash, UsageError } from '../command-line/index.ts'
 import type { Shell } from './shell.ts'
 import { addCredentialOptions, readCredentialOptions } from './tokens.ts'
 
@@ -73,7 +73,7 @@ function addClientCommand(parent: Command, shell: Shell): void {
   addCredentialOptions(subcommand, shell.prefixKinds)
 
   subcommand
-    .option('--out <path>', 'write PATH.crt and PATH.key (default: the name)')
+    .option('--out <path>', 'write PATH.crt and PATH.key (default: the name)', notDash)
     .addHelpText('after', clientHelp)
     .action((name, { out = basename(name) }, command) =>
       shell.withNodes(command, async (nodes) => {

@@ -7,6 +7,7 @@ import {
   type AnyCommand,
   type Command,
   nodeids,
+  notDash,
   Option,
   UsageError,
   wholeNumber,
@@ -139,7 +140,7 @@ function addRestoreCommand(cli: Command, shell: Shell): void {
     .command('restore')
     .description('make a data directory for a new group')
     .argument('<file>', 'the backup; - is the standard input')
-    .argument('<dir>', 'the new storage')
+    .argument('<dir>', 'the new storage', notDash)
     .option('--json', 'print one JSON object')
     .option(
       '--node <id>',
