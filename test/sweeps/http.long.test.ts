@@ -68,7 +68,9 @@ function chooseWork(spec: object, name: string): object {
  */
 function buildRequest({ field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
-  if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
+  if (field.place[1] === 'prefixes') {
+    return { ...parts, body: { ...(parts.body as object), role: 'reader', allowLongerNames: true } }
+  }
   if (!Object.hasOwn(parts.body ?? {}, 'spec')) return parts
 
   const { spec, ...body } = parts.body as { spec: { request?: object } }

@@ -109,10 +109,11 @@ test('a deeply nested input and a command that contains NUL are rejected', async
 })
 
 test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
-  await client.put('json', { handler: 'x', input: { at: new Date(0), no: undefined }, cron: undefined })
   const spec = { handler: 'x', input: { at: '1970-01-01T00:00:00.000Z' } }
+  await client.put('json', { ...spec, input: { ...spec.input, no: undefined }, cron: undefined })
   equal([(await client.get('json'))?.spec, (await client.put('json', spec)).changed], [spec, false])
   is(await errorCode(client.put('json', { handler: 'x', input: [Number.NaN] })), 'bad-request')
+  is(await errorCode(client.put('json', { handler: 'x', input: { at: new Date(0) } })), 'bad-request')
 
   const put = (input: unknown) =>
     group.node(1).app.inject({
