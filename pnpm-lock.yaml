@@ -13,6 +13,7 @@ overrides:
   '@quorate/jobs': workspace:*
   '@quorate/lease': workspace:*
   '@quorate/locks': workspace:*
+  '@quorate/monitor': workspace:*
   '@quorate/page': workspace:*
   '@quorate/privileged': workspace:*
   '@quorate/server': workspace:*
@@ -69,6 +70,9 @@ importers:
       '@quorate/locks':
         specifier: workspace:*
         version: link:services/locks
+      '@quorate/monitor':
+        specifier: workspace:*
+        version: link:packages/monitor
       '@quorate/page':
         specifier: workspace:*
         version: link:services/page
@@ -369,6 +373,21 @@ importers:
         specifier: workspace:*
         version: link:../util
 
+  packages/monitor:
+    dependencies:
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../corosync-ffi
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:../util
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+
   packages/storage:
     dependencies:
       '@quorate/core':
@@ -596,6 +615,9 @@ importers:
       '@quorate/cpg-transport':
         specifier: workspace:*
         version: link:../../packages/cpg-transport
+      '@quorate/monitor':
+        specifier: workspace:*
+        version: link:../../packages/monitor
       '@quorate/page':
         specifier: workspace:*
         version: link:../page

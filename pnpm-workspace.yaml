@@ -24,6 +24,7 @@ overrides:
   "@quorate/jobs": workspace:*
   "@quorate/lease": workspace:*
   "@quorate/locks": workspace:*
+  "@quorate/monitor": workspace:*
   "@quorate/page": workspace:*
   "@quorate/privileged": workspace:*
   "@quorate/server": workspace:*

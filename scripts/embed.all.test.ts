@@ -70,6 +70,7 @@ test('npm run embed installs a working replica without the server or zod', async
     'corosync-ffi',
     'cpg-transport',
     'lease',
+    'monitor',
     'storage',
     'testkit',
     'util',

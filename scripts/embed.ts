@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'
 import { installUnpublished } from './checks/packages/tarballs.ts'
 
-const packages = ['core', 'cpg-transport', 'cmap-config', 'storage', 'lease', 'testkit']
+const packages = ['core', 'cpg-transport', 'cmap-config', 'storage', 'monitor', 'lease', 'testkit']
 
 const cli = createCli(
   'npm run embed --',

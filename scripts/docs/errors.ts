@@ -63,7 +63,8 @@ ${formatReplicaErrors()}`
 
 function formatResponses(): string {
   const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
-  const found = [...readSources('services').matchAll(pattern)]
+  const sources = readSources('services') + readSources('packages/monitor/src')
+  const found = [...sources.matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
 
@@ -78,14 +79,14 @@ function formatResponses(): string {
 }
 
 /** Returns the members of a union type in core. It ends at the first line that is not indented. */
-function readUnion(name: string): string {
-  return extract(readSources('packages/core/src'), new RegExp(`type ${name} =(.*?)\\n\\S`, 's'))
+function readUnion(name: string, folder = 'packages/core/src'): string {
+  return extract(readSources(folder), new RegExp(`type ${name} =(.*?)\\n\\S`, 's'))
 }
 
 function formatOutages(): string {
   const sources =
-    readUnion('Obstacle') +
-    readFileSync(join(root, 'services/server/src/admin/status/operator-messages.ts'), 'utf8')
+    readUnion('Obstacle', 'packages/core/src/protocol') +
+    readFileSync(join(root, 'packages/core/src/replica/health/outage.ts'), 'utf8')
 
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(checkAndSortMeanings(codes, outageMeanings))

@@ -1,4 +1,4 @@
-// Tests the Debian package's alert rules against the metrics of three in-process nodes.
+// Tests our alert rules against the metrics of three in-process nodes.
 
 import { readFileSync } from 'node:fs'
 import { JobClient } from '@quorate/client'

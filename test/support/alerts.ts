@@ -1,4 +1,4 @@
-// Replays the metrics of real nodes against the Debian package's alert rules, using Prometheus' promtool.
+// Replays the metrics of real nodes against our alert rules, using Prometheus' promtool.
 
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from './workspace.ts'
 
-export const rulesPath: string = join(root, 'debian/prometheus/alerts.yml')
+export const rulesPath: string = join(root, 'packages/monitor/alerts.yml')
 
 /** Path of Prometheus' tool for rules and metrics, which `npm run test:long` installs. */
 export const promtoolPath = '/opt/quorate-peers/promtool'

@@ -1,13 +1,19 @@
+import type { Replica } from '@quorate/core'
 import { isKey, keyRule } from './cmap/keys.ts'
 import type { ConfigMap } from './config-map.ts'
 import { liveConfig } from './live-config/live-config.ts'
 import { nest } from './live-config/nest.ts'
 import { type ConfigProblem, describeProblems, reportNew } from './live-config/problems.ts'
+import { reportRejectedKeys } from './rejected-keys.ts'
 import { named, section, toSchema, wholeNumber } from './schemas/sections.ts'
 
 /** The parts of a replica that `tuneReplica` needs. Replicas of @quorate/core have them. */
 export interface TunableReplica {
   readonly status: { readonly group: string; readonly ended: Error | null }
+
+  /** If present, rejected keys also appear in the replica's `status.problems`. */
+  readonly internals?: Replica['internals']
+
   readonly admin: {
     /**
      * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica
@@ -83,10 +89,16 @@ export async function tuneReplica(
   config.on('change', applyConfig)
   applyConfig()
 
-  const close = (): Promise<void> => config.close()
+  const listProblems = (): ConfigProblem[] => [...config.problems, ...rejected]
+  const stopReports = replica.internals && reportRejectedKeys(replica.internals, listProblems)
+
+  const close = (): Promise<void> => {
+    stopReports?.()
+    return config.close()
+  }
   return {
     get problems() {
-      return [...config.problems, ...rejected]
+      return listProblems()
     },
     close,
     [Symbol.asyncDispose]: close,

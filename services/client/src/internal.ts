@@ -1,6 +1,6 @@
 // Exports of `@quorate/client/internal`. They are meant for our own packages, and may change in any release.
 
-export { findUnitOfName } from '@quorate/util'
+export { findUnitOfName, formatBytes } from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'
 export { backupType } from './base/channels/http-channel.ts'
 export {
@@ -27,7 +27,6 @@ export { policies } from './base/retry/policies.ts'
 export { readBatches } from './base/streams/watches.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './base/values.ts'
 export { connectAdmin, connectThrough } from './connect.ts'
-export { formatBytes } from './format-bytes.ts'
 export { findAuthor, formatEntryDetails, formatEntryLine, toReadable } from './log/entry-line.ts'
 export { untag } from './log/plain-values.ts'
 export { decodeStoreKey, formatHex, hasControlCharacters, storePart } from './log/store-values.ts'

@@ -1232,8 +1232,21 @@ export interface NodeReport {
   /** A standby has all data, and can be added to the voters. A learner never votes. */
   readonly role: 'voter' | 'standby' | 'learner'
   /**
-   * `silent`: the node has left, or has not reported for three seconds. The other fields then describe its last
-   * report.
+   * Whether the node serves clients: its replica's availability, or `silent` if the node has left, or has not
+   * reported for three seconds. The other fields then describe its last report.
+   */
+  readonly availability:
+    | 'serving'
+    | 'agreeing'
+    | 'catching-up'
+    | 'blocked'
+    | 'halted'
+    | 'down'
+    | 'stopped'
+    | 'silent'
+  /**
+   * How the node takes part in the group. `ready` means that it is part of a majority and up to date, even if
+   * it is halted.
    */
   readonly state: 'ready' | 'catching-up' | 'no-quorum' | 'silent'
   /** The problems that this node reports about itself, worst first. */

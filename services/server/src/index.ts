@@ -1,6 +1,7 @@
 // The public API to define and run a service. Helpers for hand-written routes are in `@quorate/server/http`.
 
 export type { Identity } from '@quorate/client'
+export { addGauges } from '@quorate/monitor'
 export { Scope } from './access/prefixes.ts'
 export type { Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
@@ -22,7 +23,6 @@ export {
   type Service,
   type ServiceDefinition,
 } from './service/define-service.ts'
-export { addGauges } from './service/metrics.ts'
 export {
   type Feed,
   type Operation,

@@ -2,6 +2,7 @@ import type { Machine, Replica } from '@quorate/core'
 import { isKey, keyRule } from '../cmap/keys.ts'
 import type { WritableMap } from '../config-map.ts'
 import { type ConfigProblem, reportNew } from '../live-config/problems.ts'
+import { reportRejectedKeys } from '../rejected-keys.ts'
 import { GroupSection, type SectionHost } from './group-section.ts'
 import { type KeyFollower, LocalMap } from './local-map.ts'
 import { type SettingsWarning, warnings } from './warnings.ts'
@@ -66,14 +67,18 @@ export async function shareSettings<M extends Machine>(
   const sections = replica.internals.settingsSections.map((section) => new GroupSection(host, section))
   map.follow([...sections, createSpellChecker(host, sections)])
 
+  const listProblems = (): ConfigProblem[] => sections.flatMap(({ problems }) => problems)
+  const stopReports = reportRejectedKeys(replica.internals, listProblems)
+
   const close = async (): Promise<void> => {
+    stopReports()
     for (const section of sections) section.close()
     map.close()
   }
 
   return {
     get problems() {
-      return sections.flatMap(({ problems }) => problems)
+      return listProblems()
     },
     close,
     [Symbol.asyncDispose]: close,

@@ -4,9 +4,12 @@
 
 import type { QuorateError } from '../errors.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { Stored } from '../ports/storage.ts'
+import type { Storage, Stored } from '../ports/storage.ts'
 import { statesDiffer } from './calls/call-errors.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
+import type { Condition } from './health/conditions.ts'
+import type { Problem } from './health/health.ts'
+import type { StatusFacts } from './reports/status.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
 /** Not part of the public API. Any release may change it. */
@@ -39,6 +42,26 @@ export class ReplicaInternals {
    */
   get clock(): Clock {
     return this.#runtime.options.clock
+  }
+
+  /** The `storage` option. */
+  get storage(): Storage | null {
+    return this.#runtime.options.storage
+  }
+
+  /** Equals `status.nowMs`, but is cheaper to read. */
+  get nowMs(): number {
+    return this.#runtime.loop.clusterTimeMs
+  }
+
+  /** Makes `status.problems` report a further condition, until the returned function is called. */
+  addCondition(condition: Condition): () => void {
+    return this.#runtime.health.add(condition)
+  }
+
+  /** Returns the problems of a current status, with hints that suggest the commands of the CLI with this name. */
+  listProblems(status: StatusFacts, cli: string): Problem[] {
+    return this.#runtime.health.findProblems(status, cli)
   }
 
   /** Equals `status.statesDiffer`, but is cheaper to read. */

@@ -22,6 +22,7 @@ import {
 import type { Metadata } from './calls/metadata.ts'
 import type { Term } from './effects/leadership.ts'
 import { createRegistrations, type EffectHandlers, type PerformOptions } from './effects/perform-options.ts'
+import { type Availability, findAvailability } from './health/availability.ts'
 import { ReplicaInternals } from './internals.ts'
 import { copyReport } from './reports/copy-report.ts'
 import type { ReplicaEventMap, ReplicaEventName } from './reports/events.ts'
@@ -237,9 +238,14 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return copyReport(collectStatus(this.#runtime))
   }
 
+  /** Equals `status.availability`, but is cheaper to read because it does not compute the rest of the status. */
+  get availability(): Availability {
+    return findAvailability(this.#runtime)
+  }
+
   /**
-   * True while this replica is part of a quorum, so that the group can commit its commands. It equals
-   * `status.primary`, but is cheaper to read because it does not compute the rest of the status.
+   * True while this replica is part of a quorum. It equals `status.primary`. A halted replica has a quorum
+   * too, so use `availability` to find out whether commands can succeed.
    */
   get hasQuorum(): boolean {
     return this.#runtime.participation.isPrimary

@@ -9,6 +9,8 @@
 import type { ConfiguredNode, LiveConfig, NodeList, QuorumSettings } from '@quorate/cmap-config'
 import type { LocalMap } from '@quorate/cmap-config/internal'
 import type { Replica } from '@quorate/core'
+import { describeNodes } from '@quorate/core/internal'
+import { measureReplica, recordReplica } from '@quorate/monitor/internal'
 import { Registry } from 'prom-client'
 import { Admission } from '../access/admission.ts'
 import { Identities } from '../access/identities.ts'
@@ -16,14 +18,12 @@ import type { AppOptions } from '../adapters/http/app.ts'
 import { Autopilot } from '../admin/members/autopilot.ts'
 import type { OtherGroups } from '../admin/members/other-groups.ts'
 import { voterSettings } from '../admin/members/plan.ts'
-import { countEvents, measureLinks, measureSyncs } from '../admin/monitoring/metrics.ts'
+import { measureLinks } from '../admin/monitoring/metrics.ts'
 import { findDifferentSettings } from '../admin/settings/differences.ts'
 import { Settings } from '../admin/settings/settings.ts'
 import { findArchiveProblems } from '../admin/status/disk.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
 import { adaptToPlayground } from '../admin/status/in-playground.ts'
-import { nameNodes } from '../admin/status/operator-messages.ts'
-import { recordReplica } from '../admin/status/replica-events.ts'
 import { Timeline } from '../admin/status/timeline.ts'
 import { findToleranceProblems } from '../admin/status/tolerance.ts'
 import { Audit } from '../dispatch/audit.ts'
@@ -36,6 +36,7 @@ import { CommandWindow } from '../overload/command-window.ts'
 import { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import { createLog, type Log, limitErrors } from '../overload/log-limits.ts'
+import { cliName } from '../service/cli-name.ts'
 import type { Service } from '../service/define-service.ts'
 import type { NodeHost, ServiceNode } from '../service/service-node.ts'
 import { Majority } from './majority.ts'
@@ -103,10 +104,6 @@ export function startMonitoring({
   const eventLog = options.isQuiet && log?.level === 'info' ? log.child({}, { level: 'warn' }) : log
   const timeline = resources.adopt(new Timeline(eventLog), close)
 
-  const metrics = new Registry()
-  countEvents(metrics, replica)
-  measureSyncs(metrics, options.storage)
-
   const servesStaleReads = trackStaleReads(replica)
 
   const { machine, build = null } = definition
@@ -114,11 +111,26 @@ export function startMonitoring({
     new GroupStatus(replica, machine, build, listNodes, timeline, options.stats),
     close,
   )
-  measureLinks(metrics, () => status.ring.links)
   status.name = options.name ?? null
   if (options.playgroundUrl !== undefined) status.adaptProblems = adaptToPlayground
 
-  const stopReplicaReports = recordReplica(replica, timeline, status)
+  const metrics = new Registry()
+  measureReplica(metrics, replica, {
+    availability: () => status.availability(),
+    listProblems: () => status.show({ prefixes: null }).problems,
+  })
+  measureLinks(metrics, () => status.ring.links)
+
+  const stopReplicaReports = recordReplica(replica, {
+    cli: cliName(),
+    describeOutage: () => status.describeOutage(),
+    record(event) {
+      timeline.record(event)
+
+      // Only the node that has caught up observes its transfer.
+      if (event.kind === 'transfer') status.share(event)
+    },
+  })
   return { timeline, metrics, status, servesStaleReads, stopReplicaReports }
 }
 
@@ -215,7 +227,7 @@ export function addToleranceCheck(
 
 export function recordNodeList(timeline: Timeline, { nodes }: NodeList): void {
   const nodeids = nodes.map(({ nodeid }) => nodeid)
-  const message = `corosync.conf now lists ${nameNodes(nodeids)}`
+  const message = `corosync.conf now lists ${describeNodes(nodeids)}`
   timeline.record({ kind: 'node-list', level: 'info', message, facts: { nodeids } })
 }
 

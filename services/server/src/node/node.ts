@@ -13,13 +13,10 @@ import { openApp } from '../adapters/http/app.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
 import { OtherGroups } from '../admin/members/other-groups.ts'
 import { voterSettings } from '../admin/members/plan.ts'
-import { measure } from '../admin/monitoring/metrics.ts'
+import { measureCalls } from '../admin/monitoring/metrics.ts'
 import { mountAdmin } from '../admin/service.ts'
 import { readValue } from '../admin/settings/fields.ts'
-import { createEffectCheck } from '../admin/status/effects.ts'
-import { watchMemory } from '../admin/status/memory.ts'
 import type { Timeline } from '../admin/status/timeline.ts'
-import { createTimerCheck } from '../admin/status/timers.ts'
 import { watchCredentials } from '../admin/tokens/expiry.ts'
 import { Dispatcher } from '../dispatch/dispatcher.ts'
 import type { App } from '../foreign-types.ts'
@@ -130,7 +127,7 @@ async function joinGroup(
   addLocalChecks(status, settings, options)
 
   const callControl = createCallControl(base, () => httpConfig.value)
-  status.hasMajority = () => callControl.majority.isPresent
+  status.availability = () => callControl.majority.availability
 
   // Start exchanging reports with the other nodes, and with the cluster's other services.
   await status.open(transport)
@@ -162,7 +159,7 @@ async function startServices<M extends Machine>(components: Components): Promise
   // The host and the endpoint depend on each other, so the host looks up the endpoint lazily.
   const host = createHost(components, (): string | null => endpoint.url ?? null)
   const rootNode = resources.adopt(new ServiceNode(replica, host), close)
-  measure(rootNode, components.openCalls, () => status.show({ prefixes: null }).problems)
+  measureCalls(metrics, components.openCalls)
 
   const services = resources.adopt(new Services(replica, host), close)
   const collectMetrics = (): Registry => Registry.merge([metrics, rootNode.metrics, ...services.metrics])
@@ -180,9 +177,6 @@ async function startServices<M extends Machine>(components: Components): Promise
   await serve(new Dispatcher(services.all, requestPath))
 
   watchCredentials(rootNode, endpoint)
-  watchMemory(rootNode)
-  rootNode.addProblems(createTimerCheck(replica))
-  rootNode.addProblems(createEffectCheck(replica))
 
   // The settings can only start now that every service has declared its own.
   components.settings.start()

@@ -8,6 +8,7 @@
 import type { Setting, SettingValue, Status } from '@quorate/client'
 import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
 import type {
+  Availability,
   CombinedMachine,
   Commands,
   Machine,
@@ -16,6 +17,7 @@ import type {
   StateOf,
   SubmitOptions,
 } from '@quorate/core'
+import { SharedReads } from '@quorate/monitor/internal'
 import { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
@@ -28,7 +30,6 @@ import {
 } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
-import { SharedReads } from '../overload/shared-reads.ts'
 import type { FindProblems, NewEvent, OtherGroup, ProblemOptions } from './reports.ts'
 import { Waits } from './waits.ts'
 
@@ -47,7 +48,7 @@ export interface NodeHost {
   readonly identities: Identities
   readonly log: Log
   readonly scheduler: FairScheduler
-  readonly majority: { readonly isPresent: boolean; check(): void }
+  readonly majority: { readonly availability: Availability; readonly isPresent: boolean; check(): void }
   readonly servesStaleReads: () => boolean
   readonly load: { time<Result>(submit: () => Promise<Result>): Promise<Result> }
   readonly problems: { add(find: FindProblems, options: ProblemOptions): void }
@@ -143,6 +144,11 @@ export class ServiceNode<M extends Machine = Machine> {
   /** True once the group has switched to a later version. */
   get isOutdated(): boolean {
     return this.#machine !== undefined && this.replica.version > this.#machine.version
+  }
+
+  /** Like `replica.availability`, but `blocked` also if Corosync hangs, which the replica cannot notice. */
+  get availability(): Availability {
+    return this.#host.majority.availability
   }
 
   /**

@@ -124,9 +124,19 @@ function requiresLeader(metadata: RpcMetadata): boolean {
  * @throws {RpcError} `noLeader`
  */
 export function checkLeader(node: StoreNode, metadata: RpcMetadata): void {
-  if (!requiresLeader(metadata) || node.hasMajority) return
+  if (!requiresLeader(metadata)) return
 
-  const { primary, obstacle, members } = node.replica.status
-  const isInRound = !primary && obstacle === null && members.length > 0
-  if (!isInRound) throw etcdError('noLeader')
+  switch (node.availability) {
+    case 'serving':
+    case 'halted':
+    case 'agreeing':
+    case 'catching-up':
+      return
+    case 'blocked':
+    case 'down':
+    case 'stopped':
+      throw etcdError('noLeader')
+    default:
+      node.availability satisfies never
+  }
 }

@@ -95,7 +95,7 @@ async function findProblem(node: StoreNode, query: HealthQuery): Promise<string 
 
 /** Returns whether this node belongs to a majority that responds. */
 async function probeMajority(node: StoreNode): Promise<boolean> {
-  if (!node.replica.status.primary) return false
+  if (!node.hasMajority) return false
 
   try {
     await node.probe()

@@ -53,3 +53,10 @@ export class EffectCounter {
       }))
   }
 }
+
+/** Returns the names that have open effects but no member with a handler. */
+export function listUnhandledEffects({ effects }: ReplicatedState): Pick<EffectCount, 'name' | 'open'>[] {
+  return [...effects.countsByName]
+    .filter(([name, open]) => open > 0 && !isReserved(name) && !effects.isOffered(name))
+    .map(([name, open]) => ({ name, open }))
+}

@@ -12,10 +12,11 @@ import type { Index } from '../../model/entry.ts'
 import { describeRing, type Member, sameMember } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { View } from '../../ports/transport.ts'
-import type { Notice, Obstacle } from '../../protocol/output.ts'
+import type { Notice } from '../../protocol/output.ts'
 import { callCancelled, copyError, explainNotPrimary } from '../calls/call-errors.ts'
 import { type CallOptions, onCancel, throwIfAborted } from '../calls/call-options.ts'
 import type { Fetched, ReplicaEventMap, ReplicaEventName } from '../reports/events.ts'
+import { markUnresponsive, type Obstacle } from './obstacle.ts'
 import { UnreadableMembers } from './unreadable.ts'
 
 interface ParticipationOptions {
@@ -79,6 +80,9 @@ export class Participation {
   /** Index of the last entry before the adopted epoch; `null` while the replica is not in an epoch. */
   #epochBase: Index | null = null
 
+  /** True from the end of an epoch in which the replica was primary, unless it has lost touch since. */
+  #wasPrimary = false
+
   /** True if the group may have committed entries that this replica lacks. */
   #mayBeBehind = true
 
@@ -113,7 +117,17 @@ export class Participation {
    */
   get obstacle(): Obstacle | null {
     if (this.#options.isRetired()) return { reason: 'replaced' }
-    return this.#isBlocked ? this.unreadable.explain(this.#reportedObstacle) : null
+    return this.#isBlocked ? this.#refine(this.#reportedObstacle) : null
+  }
+
+  /**
+   * True while a replica that was primary a moment ago waits for a round that can still end within the grace
+   * period. A round reports its obstacle as soon as a member is late, so that alone does not rule it out.
+   */
+  get isBetweenEpochs(): boolean {
+    const { obstacle } = this
+    const mayStillSucceed = obstacle === null || obstacle.unresponsive !== undefined
+    return this.#wasPrimary && !this.isQuorumLost && mayStillSucceed
   }
 
   /** False during an ordinary round, which can succeed without the unreadable members. */
@@ -156,6 +170,7 @@ export class Participation {
 
   handleDown(error: Error): void {
     this.#changeMembers([], [])
+    this.#wasPrimary = false
     this.#options.publish('down', { error })
   }
 
@@ -172,7 +187,7 @@ export class Participation {
       case 'obstacle':
         this.#reportedObstacle = notice.obstacle
         this.catchingUp = null
-        publish('no-quorum', { obstacle: this.unreadable.explain(notice.obstacle) })
+        publish('no-quorum', { obstacle: this.#refine(notice.obstacle) })
         break
       case 'slow-disk':
         // The engine fetches nothing until its writes have completed (R9.6).
@@ -219,6 +234,7 @@ export class Participation {
     this.#leaveEpoch()
 
     this.isStartingOver = true
+    this.#wasPrimary = false
     this.catchingUp = null
     this.#reportedObstacle = null
 
@@ -245,6 +261,12 @@ export class Participation {
     for (const settle of this.#readyWaiters) settle(copyError(reason))
   }
 
+  /** Adds what only the replica knows about the nodes that the protocol takes for missing. */
+  #refine(reported: Obstacle | null): Obstacle | null {
+    const obstacle = this.unreadable.explain(reported)
+    return obstacle && markUnresponsive(obstacle, this.members)
+  }
+
   #changeMembers(members: readonly Member[], left: readonly Member[]): void {
     this.members = members
     this.unreadable.handleView(members, left)
@@ -269,11 +291,13 @@ export class Participation {
     if (!this.isPrimary) return
 
     this.isPrimary = false
+    this.#wasPrimary = this.members.length > 0
     this.#startGracePeriod()
   }
 
   #becomePrimary(index: Index, base: Index): void {
     this.isPrimary = true
+    this.#wasPrimary = false
     this.isStartingOver = false
     this.isQuorumLost = false
     this.#reportedObstacle = null
@@ -292,6 +316,7 @@ export class Participation {
     const { clock, fetched, publish } = this.#options
     this.#transferStart ??= { index: from, fetchedBytes: fetched().bytes, atMs: clock.monotonicMs() }
     this.#mayBeBehind = true
+    this.#wasPrimary = false
 
     // There is an epoch to catch up with, so any earlier obstacle is gone.
     this.#reportedObstacle = null

@@ -31,6 +31,8 @@ export type Warning =
   | SettingReset
   | SignalIgnored
 
+export type WarningOf<Kind extends Warning['notice']> = Extract<Warning, { readonly notice: Kind }>
+
 /**
  * `openReplica` is waiting because another replica holds this node's vote. Since the replica is not open yet,
  * `replica.on` cannot report this warning. It is published on the diagnostics channel `quorate:warning`, or

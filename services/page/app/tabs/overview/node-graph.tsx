@@ -3,6 +3,7 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
+import { describeAvailability } from './availability.ts'
 
 const radiusY = 80
 const radiusX = 1.3 * radiusY
@@ -42,9 +43,9 @@ export function NodeGraph({ status: { nodes, leader, quorum } }: { readonly stat
           {quorum ? 'quorum' : 'no quorum'}
         </text>
       )}
-      {placedNodes.map(({ node, name, state, role, x, y }) => (
-        <g key={node} class={`node ${state} ${role}`} transform={`translate(${x} ${y})`}>
-          <title>{`Node ${node} (${name ?? 'no name'}): ${state}`}</title>
+      {placedNodes.map(({ node, name, state, availability, role, x, y }) => (
+        <g key={node} class={`node ${state} ${availability} ${role}`} transform={`translate(${x} ${y})`}>
+          <title>{`Node ${node} (${name ?? 'no name'}): ${describeAvailability({ state, availability })}`}</title>
           {node === leader && <circle class="leader" r="22" />}
           <circle r="17" />
           <text y="5">{node}</text>

@@ -9,6 +9,7 @@ import { route } from '../../shared/address.ts'
 import { ConfirmDialog, ErrorMessage, RoleButton } from '../../shared/components.tsx'
 import { formatBytes, formatNumber, formatRoughDuration } from '../../shared/format.ts'
 import { ElapsedTime } from '../../shared/times.tsx'
+import { describeAvailability } from './availability.ts'
 
 /** The indexes of the oldest and the newest log entry. */
 interface LogRange {
@@ -109,21 +110,14 @@ export function NodeList({ status: { first, nodes, leader } }: { readonly status
   )
 }
 
-const stateLabels: Readonly<Record<NodeReport['state'], string>> = {
-  ready: 'ready',
-  'catching-up': 'catching up',
-  'no-quorum': 'no quorum',
-  silent: 'silent',
-}
-
-function renderState({ state, heardMs }: NodeReport): JSX.Element {
+function renderState({ state, availability, heardMs }: NodeReport): JSX.Element {
   // A node without a majority cannot tell a dead node from one that carries on without it.
   const isUnknown = state === 'silent' && status.value?.quorum === false
   const showsSilence = state === 'silent' && !isUnknown
 
   return (
-    <span class={`state ${state}`}>
-      {isUnknown ? 'unknown' : stateLabels[state]}
+    <span class={`state ${state} ${availability}`}>
+      {isUnknown ? 'unknown' : describeAvailability({ state, availability })}
       {showsSilence && heardMs !== null && ` for ${formatRoughDuration(heardMs)}`}
     </span>
   )

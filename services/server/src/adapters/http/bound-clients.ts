@@ -9,6 +9,7 @@
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
+import { addGauges } from '@quorate/monitor'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { Backpressure } from '../../overload/backpressure.ts'
@@ -17,7 +18,6 @@ import { nameAdmitted } from '../../overload/clients.ts'
 import { Connection } from '../../overload/connection.ts'
 import { type FairScheduler, nobody, type Requester, type Stage } from '../../overload/fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from '../../overload/parts.ts'
-import { addGauges } from '../../service/metrics.ts'
 
 declare module 'fastify' {
   interface FastifyReply {

@@ -2,17 +2,15 @@
 // under each quorum policy. The group must recover, and keep its data unless the advice warned of a loss.
 
 import type { QuorumPolicy } from '@quorate/core'
+import { recordReplica } from '@quorate/monitor/internal'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { formatExplanation } from '@quorate/util'
 import { test } from 'uvu'
 import { equal, is, match, not, ok, throws, unreachable } from 'uvu/assert'
 import { RequestError } from '../../errors.ts'
 import type { NewEvent } from '../../service/reports.ts'
-import { describeOutage, explainOutage } from '../status/operator-messages.ts'
-import { recordReplica } from '../status/replica-events.ts'
-import type { Timeline } from '../status/timeline.ts'
+import { describeOutage, explainOutage, listReplicaProblems } from '../status/advice.ts'
 import { findToleranceProblems } from '../status/tolerance.ts'
-import { followWarnings } from '../status/warnings.ts'
 import { reportFenced } from './fencing.ts'
 import { Hosts, hangMs } from './hosts.test-support.ts'
 import { checkRecovery } from './recovery-check.ts'
@@ -21,7 +19,10 @@ import { checkRecovery } from './recovery-check.ts'
 const settle = (hosts: Hosts, nodeid: number): Promise<void> =>
   waitUntil(() => {
     const { members, primary, obstacle } = hosts.replica(nodeid).status
-    return members.length + hosts.absent.length === hosts.nodeids.length && (primary || obstacle !== null)
+    return (
+      members.length + hosts.absent.length === hosts.nodeids.length &&
+      (primary || (obstacle !== null && obstacle.unresponsive === undefined))
+    )
   }, `an outcome on node ${nodeid}`)
 
 /** Reports the absent nodes as fenced. The last report must succeed if and only if the group then works. */
@@ -284,10 +285,12 @@ test('with votequorum, the advice removes a voter that the configuration no long
   await hosts.shutDown(3)
   await hosts.stopService(1)
   await hosts.boot(1, [1, 2])
-  const findProblems = followWarnings(hosts.replica(1), () => [1, 2])
 
   await hosts.replica(1).ready()
-  await changeVotersAsAdvised(hosts, findProblems()[0]?.hint)
+  await changeVotersAsAdvised(
+    hosts,
+    listReplicaProblems(hosts.replica(1), [1, 2]).find(({ code }) => code === 'voters-differ')?.hint,
+  )
 
   is(await hosts.replica(2).submit.count(), hosts.confirmed + 1)
   equal(hosts.replica(2).status.voters.nodeids, [1, 2])
@@ -300,10 +303,8 @@ for (const policy of Object.keys(commands) as QuorumPolicy[]) {
 
     for (const nodeid of hosts.nodeids) {
       const record = ({ kind, message }: NewEvent) => kind === 'voters' && lines.push(`${nodeid}: ${message}`)
-      recordReplica(hosts.replica(nodeid), { record } as unknown as Timeline, {
-        share() {},
-        describeOutage,
-      })()
+      const replica = hosts.replica(nodeid)
+      recordReplica(replica, { record, describeOutage: () => describeOutage(replica.status) })()
     }
 
     await hosts.shutDown(2)

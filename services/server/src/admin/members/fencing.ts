@@ -11,7 +11,7 @@ import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, nodeidSchema } from '../define.ts'
-import { describeOutage } from '../status/operator-messages.ts'
+import { describeOutage } from '../status/advice.ts'
 
 /**
  * If the fenced node's service died before its host, the node has already left the group, but no round can

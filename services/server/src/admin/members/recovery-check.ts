@@ -6,14 +6,15 @@
 
 import type { NodeReport, RecoveryPlan } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
+import { describeNodes, findUnreadable } from '@quorate/core/internal'
 import { formatExplanation } from '@quorate/util'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
 import { define, nodeidSchema } from '../define.ts'
+import { describeObstacle, describeOutage } from '../status/advice.ts'
 import { adviseKeeping, findMostData, isReplaced, lastEntryOf, mayShareHistory } from '../status/histories.ts'
-import { describeObstacle, describeOutage, findUnreadable, nameNodes } from '../status/operator-messages.ts'
 import { checkOtherNodes } from './other-nodes.ts'
 
 type Voters = readonly number[] | undefined
@@ -144,7 +145,7 @@ function findObjectionWhileWorking(status: ReplicaStatus, voters: Voters): strin
 
   const others = listOtherMembers(status)
   if (others.length === 0) return null
-  return `The group works, and would lose what it confirms while this node restarts. First stop the service on ${nameNodes(others)}`
+  return `The group works, and would lose what it confirms while this node restarts. First stop the service on ${describeNodes(others)}`
 }
 
 /** Returns why another node in the view speaks against a recovery here, or `null` if none does. */
@@ -154,7 +155,7 @@ function findObjectionInView(status: ReplicaStatus, reports: readonly NodeReport
 
   const silent = peers.filter((nodeid) => !reporting.some(({ node }) => node === nodeid))
   if (silent.length > 0) {
-    return `The service runs on ${nameNodes(silent)}, but does not report how much data it has. Try again in a moment, or stop it there`
+    return `The service runs on ${describeNodes(silent)}, but does not report how much data it has. Try again in a moment, or stop it there`
   }
 
   // A node with an incompatible build looks like this until it sends its first message.
@@ -163,7 +164,7 @@ function findObjectionInView(status: ReplicaStatus, reports: readonly NodeReport
     .filter((report) => missing.includes(report.node) && report.role === 'voter' && !isReplaced(report))
     .map(({ node }) => node)
   if (unheard.length > 0) {
-    return `The service runs on ${nameNodes(unheard)}, but has not responded in the last round. Try again in a moment. If this lasts, check that all nodes run the same build, and that no disk hangs`
+    return `The service runs on ${describeNodes(unheard)}, but has not responded in the last round. Try again in a moment. If this lasts, check that all nodes run the same build, and that no disk hangs`
   }
 
   // Only the participants of a successful round catch up, so that round must have left this node out.

@@ -1,11 +1,11 @@
 // Tests that scrapes of `/metrics`, which anyone may send, share their work without returning old values.
 
+import { addGauges } from '@quorate/monitor'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { Gauge } from 'prom-client'
 import { suite } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
 import { openCounters } from '../../counter.test-support.ts'
-import { addGauges } from '../../service/metrics.ts'
 
 const test = suite('scrapes of /metrics')
 

@@ -1,17 +1,13 @@
 // The HTTP endpoints for load balancers and monitoring systems, none of which requires a token.
-//
-// `/healthz` makes a round trip through the group, whereas `/readyz` only consults this node's own status.
 
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import { QuorateError } from '@quorate/core'
-import { formatExplanation } from '@quorate/util'
+import { type CheckFailure, checkHealth, checkReadiness, shareScrapes } from '@quorate/monitor/internal'
 import type { Registry } from 'prom-client'
 import { z } from 'zod'
 import { allow } from '../../adapters/http/access.ts'
 import { builtIn, failures, type Routes } from '../../adapters/http/schemas.ts'
 import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { describeOutage, explainOutage } from '../status/operator-messages.ts'
+import { explainOutage } from '../status/advice.ts'
 
 const healthSchema = {
   tags: builtIn,
@@ -32,8 +28,19 @@ const metricsSchema = {
 }
 
 export function addMonitoringRoutes(app: Routes, node: ServiceNode, collectMetrics: () => Registry): void {
-  app.get('/healthz', { schema: healthSchema, ...allow(null) }, () => checkHealth(node))
-  app.get('/readyz', { schema: readinessSchema, ...allow(null) }, () => checkReadiness(node))
+  const explain = () => explainOutage(node.replica.status)
+
+  app.get('/healthz', { schema: healthSchema, ...allow(null) }, async () => {
+    const failure = await checkHealth(node, explain)
+    if (failure !== null) throw unhealthyError(failure, node)
+    return { healthy: true as const }
+  })
+
+  app.get('/readyz', { schema: readinessSchema, ...allow(null) }, () => {
+    const failure = checkReadiness(node, explain)
+    if (failure !== null) throw new RequestError(failure.status, failure.code, failure.message)
+    return { ready: true as const }
+  })
 
   const scrape = shareScrapes(collectMetrics)
   app.get('/metrics', { schema: metricsSchema, ...allow(null) }, async (_, reply) => {
@@ -43,77 +50,15 @@ export function addMonitoringRoutes(app: Routes, node: ServiceNode, collectMetri
 }
 
 /**
- * Returns a function that formats the metrics, and does so only once for all calls from one turn of the event
- * loop. A call never joins work that has already started, so its values are always current.
- *
- * Formatting can take 30 ms. Without sharing, a flood of scrapes on 100 connections would thus delay a new
- * connection from the same address, such as that of a load balancer, by 3 s.
+ * Before another node recovers the group, it needs to know that this node definitely has no majority and is not
+ * merely slow (see members/other-nodes.ts).
  */
-function shareScrapes(collectMetrics: () => Registry): () => Promise<string> {
-  let nextScrape: Promise<string> | null = null
+function unhealthyError(
+  { status, code, message }: CheckFailure,
+  { replica, nodeid }: ServiceNode,
+): RequestError {
+  const { availability, obstacle } = replica.status
+  const isBlocked = availability === 'down' || (availability === 'blocked' && obstacle !== null)
 
-  const scrapeInNextTurn = async (): Promise<string> => {
-    await nextTurn()
-    nextScrape = null
-    return collectMetrics().metrics()
-  }
-
-  return () => {
-    nextScrape ??= scrapeInNextTurn()
-    return nextScrape
-  }
-}
-
-/** @throws {RequestError} with the cause of the outage, if the group does not respond */
-async function checkHealth(node: ServiceNode): Promise<{ healthy: true }> {
-  try {
-    await node.probe()
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error
-    throw unhealthyError(node)
-  }
-
-  // This follows the probe, because members/other-nodes.ts takes the error as proof of a majority.
-  checkNotHalted(node)
-  return { healthy: true }
-}
-
-/** @throws {RequestError} `states-differ` */
-function checkNotHalted({ replica }: ServiceNode): void {
-  if (!replica.internals.isHalted) return
-
-  const message =
-    'The nodes have different states, and no majority tells which is right, so this node rejects commands. ' +
-    'Do not restart it yet. See "The states differ" in docs/operate/incidents.md'
-  throw new RequestError(503, 'states-differ', message)
-}
-
-function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
-  const { status } = replica
-  const outage = explainOutage(status)
-
-  // Before another node recovers the group, it needs to know that this node definitely has no majority and is
-  // not merely slow (see members/other-nodes.ts).
-  const isBlocked = !status.primary && (status.obstacle !== null || status.members.length === 0)
-  const details = isBlocked ? { blockedNode: nodeid } : {}
-
-  return new RequestError(503, outage.code, formatExplanation(outage), { details })
-}
-
-/** @throws {RequestError} `not-ready`, `states-differ` or `draining` if clients should use another node */
-function checkReadiness(node: ServiceNode): { ready: true } {
-  const { status } = node.replica
-
-  if (!node.hasMajority) {
-    throw new RequestError(503, 'not-ready', describeOutage(status))
-  }
-  checkNotHalted(node)
-  if (status.catchingUp !== null) {
-    throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
-  }
-  if (status.drainingUntil !== null) {
-    throw new RequestError(503, 'draining', 'This node is draining')
-  }
-
-  return { ready: true }
+  return new RequestError(status, code, message, { details: isBlocked ? { blockedNode: nodeid } : {} })
 }

@@ -1,6 +1,7 @@
 // Tests a group's metrics while nodes and networks fail.
 
 import { defineMachine, MemoryNetwork, QuorateError } from '@quorate/core'
+import { addGauges } from '@quorate/monitor'
 import { openStorage } from '@quorate/storage'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -10,7 +11,6 @@ import { equal, is, ok } from 'uvu/assert'
 import { DevGroup } from '../../node/dev-group.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
-import { addGauges } from '../../service/metrics.ts'
 
 const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
 const service = defineService({ machine })

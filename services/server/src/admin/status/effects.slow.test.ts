@@ -1,13 +1,12 @@
-// Tests the metrics of effects, and the problem of effects that no node offers to perform.
+// Tests the metrics of effects.
 
-import { defineMachine, type Replica } from '@quorate/core'
+import { defineMachine } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { DevGroup } from '../../node/dev-group.ts'
 import { combineServices } from '../../service/combine-services.ts'
 import { defineService } from '../../service/define-service.ts'
-import { createEffectCheck } from './effects.ts'
 
 const machine = defineMachine({
   name: 'mail',
@@ -33,8 +32,6 @@ const service = combineServices({ name: 'office', version: 1, parts: { mail } })
 
 type Group = DevGroup<typeof service.machine>
 
-const minuteMs = 60_000
-
 /** Returns a node's current samples that match the pattern. */
 async function scrape(group: Group, nodeid: number, pattern: RegExp): Promise<string[]> {
   const { app, replica } = group.node(nodeid)
@@ -43,17 +40,6 @@ async function scrape(group: Group, nodeid: number, pattern: RegExp): Promise<st
 
   const lines = (await app.inject('/metrics')).body.split('\n')
   return lines.filter((line) => !line.startsWith('#') && pattern.test(line))
-}
-
-/** Returns a function that lets time pass for a check, and returns the codes that the check then finds. */
-function startCheck({ admin }: Pick<Replica, 'admin'>): (elapsedMs: number) => string[] {
-  const status = { nowMs: 0 }
-  const check = createEffectCheck({ admin, status })
-
-  return (elapsedMs) => {
-    status.nowMs += elapsedMs
-    return [...check()].map(({ code }) => code)
-  }
 }
 
 test('every node counts the open effects, and those that have failed for good, by name', async () => {
@@ -82,55 +68,6 @@ test('every node counts the open effects, and those that have failed for good, b
   await group.crash(3)
   await group.restart(3)
   equal(await scrape(group, 3, /^quorate_effects/), samples(1, 0))
-})
-
-test('effects are a problem once no member has offered their name for two minutes', async () => {
-  await using group = await DevGroup.open(service, { log: null })
-  const { replica } = group.node(1)
-  const check = startCheck(replica)
-  equal([check(0), check(10 * minuteMs)], [[], []])
-
-  await replica.part('mail').submit.send('abroad')
-  equal([check(0), check(minuteMs), check(minuteMs)], [[], [], ['effects-unhandled']])
-
-  group
-    .node(3)
-    .replica.part('mail')
-    .perform({ send() {} })
-  await waitUntil(() => check(0).length === 0, 'the offer arrives')
-
-  await group.crash(3)
-  await waitUntil(() => replica.status.members.length === 2, 'node 3 has left')
-  await replica.barrier()
-  equal([check(10 * minuteMs), check(2 * minuteMs)], [[], ['effects-unhandled']])
-})
-
-test('effects that wait for a label, for room or for a drained node are not a problem', async () => {
-  await using group = await DevGroup.open(service, { log: null })
-  const { replica } = group.node(1)
-  const part = replica.part('mail')
-  const check = startCheck(replica)
-
-  const send = (_key: string, { signal }: { signal: AbortSignal }) => waitUntil(() => signal.aborted)
-  part.perform({ send })
-  for (const key of ['abroad', 'first', 'second']) await part.submit.send(key)
-  equal([check(0), check(10 * minuteMs)], [[], []])
-
-  await replica.admin.drain({ nodeid: 1 })
-  equal([check(0), check(10 * minuteMs)], [[], []])
-})
-
-test('a node reports unhandled effects without any help from its service', async () => {
-  await using group = await DevGroup.open(service, { log: null })
-  const { replica } = group.node(1)
-  await replica.part('mail').submit.send('letter')
-
-  // Each look at the status takes a minute.
-  const { status } = replica
-  let looks = 0
-  Object.defineProperty(replica, 'status', { get: () => ({ ...status, nowMs: ++looks * minuteMs }) })
-
-  await waitUntil(async () => (await scrape(group, 1, /code="effects-unhandled"/)).length === 1)
 })
 
 test.run()

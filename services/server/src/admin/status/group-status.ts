@@ -9,32 +9,33 @@
 import { hostname } from 'node:os'
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
-import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quorate/core'
-import { describeRing, protocolVersions } from '@quorate/core/internal'
+import type {
+  Availability,
+  Machine,
+  Replica,
+  Problem as ReplicaProblem,
+  ReplicaStatus,
+  Transport,
+  VoterSet,
+} from '@quorate/core'
+import { describeRing, lagMsMax, protocolVersions } from '@quorate/core/internal'
+import { isInMajority } from '@quorate/monitor/internal'
 import { formatExplanation } from '@quorate/util'
 import type { NewEvent } from '../../service/reports.ts'
+import { explainOutage, listReplicaProblems } from './advice.ts'
+import { DirectChannelMonitor } from './direct-channel.ts'
 import { DrainRecorder } from './drain-events.ts'
 import { explainRecoveries } from './histories.ts'
 import { Load } from './load.ts'
 import { describeUpgrade, findDrain } from './maintenance.ts'
-import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
-import { explainOutage } from './operator-messages.ts'
 import { Problems } from './problems.ts'
 import { Reports, reportIntervalMs } from './reports.ts'
 import { type CorosyncStats, RingHealth } from './ring-health.ts'
 import type { Report } from './schemas.ts'
-import {
-  dropMisdiagnosis,
-  findGroupProblems,
-  lagMsMax,
-  stalledAfterMs,
-  summarize,
-  worstFirst,
-} from './standing.ts'
+import { dropMisdiagnosis, findGroupProblems, stalledAfterMs, summarize, worstFirst } from './standing.ts'
 import { StatusFeed } from './status-feed.ts'
 import type { Timeline } from './timeline.ts'
 import { findUrl, listLinkUrls, recordUrl } from './urls.ts'
-import { followWarnings } from './warnings.ts'
 
 const lagTicksMax = lagMsMax / reportIntervalMs
 
@@ -43,6 +44,16 @@ const lagTicksMax = lagMsMax / reportIntervalMs
  * entries that it missed.
  */
 const staleTicksAfterQuorum = 2
+
+const statesByAvailability: Readonly<Record<Availability, Report['state']>> = {
+  serving: 'ready',
+  halted: 'ready',
+  'catching-up': 'catching-up',
+  agreeing: 'no-quorum',
+  blocked: 'no-quorum',
+  down: 'no-quorum',
+  stopped: 'no-quorum',
+}
 
 export class GroupStatus {
   readonly load: Load
@@ -61,18 +72,11 @@ export class GroupStatus {
   /** See `NodeReport.settings`; `null` until they are known. */
   settings: Report['settings'] = null
 
-  /** See `ServiceNode.hasMajority`. */
-  hasMajority = (): boolean => this.#replica.status.primary
+  /** See `ServiceNode.availability`. */
+  availability = (): Availability => this.#replica.availability
 
   /** Adapts problems to the node's environment before they are shown, logged or sent. */
   adaptProblems = (problems: Problem[]): Problem[] => problems
-
-  /** Explains an outage for the timeline, with the same hint as the status. */
-  readonly describeOutage = (status: ReplicaStatus): string => {
-    const outage = { ...explainOutage(status), node: status.self.nodeid, isCritical: true }
-    const [adapted = outage] = this.adaptProblems([outage])
-    return formatExplanation(adapted)
-  }
 
   readonly #replica: Replica
   readonly #machine: Machine
@@ -81,7 +85,6 @@ export class GroupStatus {
   readonly #reports: Reports
   readonly #drains: DrainRecorder
   readonly #directChannel = new DirectChannelMonitor()
-  readonly #slowness = new SlownessMonitor()
 
   /** The process's start time would be wrong in the playground, where the process survives a node's crash. */
   readonly #startedMs = Date.now()
@@ -92,7 +95,6 @@ export class GroupStatus {
   /** While this is positive, the known problems may date from before this node regained its majority. */
   #staleTicksLeft = staleTicksAfterQuorum
 
-  #lastTickMs = performance.now()
   #cleanups: readonly (() => void)[] = []
 
   /**
@@ -121,12 +123,10 @@ export class GroupStatus {
     this.ring = new RingHealth(stats)
     this.load = new Load(replica.status.appliedCommands)
 
-    const findWarningProblems = followWarnings(replica, () => this.#listNodeids())
     this.problems = new Problems(timeline)
-    this.problems.add(findWarningProblems, { scope: 'node' })
+    this.problems.add(() => this.#listReplicaProblems(null), { scope: 'group' })
     this.problems.add(() => this.ring.linkProblems, { scope: 'node' })
     this.problems.add(() => this.#directChannel.problems, { scope: 'node' })
-    this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
   }
 
   /** The URLs of this node and of every node that has sent a report. */
@@ -144,18 +144,30 @@ export class GroupStatus {
     const timer = setInterval(() => this.#tick(), reportIntervalMs)
 
     // The other nodes should learn whether this node can commit without having to wait for the next tick.
-    const unsubscribeQuorum = this.#replica.on('quorum', () => {
-      this.#staleTicksLeft = staleTicksAfterQuorum
-      this.#reports.send()
-    })
-    const unsubscribeNoQuorum = this.#replica.on('no-quorum', () => this.#reports.send())
+    const sendReport = (): void => this.#reports.send()
 
-    this.#cleanups = [() => clearInterval(timer), unsubscribeQuorum, unsubscribeNoQuorum]
+    this.#cleanups = [
+      () => clearInterval(timer),
+      this.#replica.on('quorum', () => {
+        this.#staleTicksLeft = staleTicksAfterQuorum
+        sendReport()
+      }),
+      this.#replica.on('no-quorum', sendReport),
+      this.#replica.on('problem', sendReport),
+    ]
   }
 
   async close(): Promise<void> {
     for (const cleanup of this.#cleanups) cleanup()
     await this.#reports.close()
+  }
+
+  /** Explains an outage for the timeline, with the same hint as the status. */
+  describeOutage(): string {
+    const { status } = this.#replica
+    const outage = { ...explainOutage(status), node: status.self.nodeid, isCritical: true }
+    const [adapted = outage] = this.adaptProblems([outage])
+    return formatExplanation(adapted)
   }
 
   /** Sends an event that only this node can observe to the other nodes' timelines. */
@@ -179,7 +191,7 @@ export class GroupStatus {
       services: listServices(this.#machine),
       timeMs: Date.now(),
       clusterTimeMs: Math.round(nowMs),
-      quorum: this.hasMajority(),
+      quorum: isInMajority(this.availability()),
       voters: {
         policy: voters.policy,
         nodeids: [...voters.nodeids],
@@ -242,6 +254,14 @@ export class GroupStatus {
     return this.#listNodes().map(({ nodeid }) => nodeid)
   }
 
+  /**
+   * Returns the replica's problems for this node or, given `null`, for the whole group. Those for other nodes
+   * are not needed, because standing.ts knows more about a missing voter from its reports.
+   */
+  #listReplicaProblems(node: number | null): ReplicaProblem[] {
+    return listReplicaProblems(this.#replica, this.#listNodeids()).filter((problem) => problem.node === node)
+  }
+
   #listUrls(node: number, url: string | null): string[] {
     const configured = this.#listNodes().find(({ nodeid }) => nodeid === node)
     return listLinkUrls(url, configured?.addresses)
@@ -276,10 +296,6 @@ export class GroupStatus {
       failureDetectionMs,
     })
 
-    const tickDelayMs = performance.now() - this.#lastTickMs - reportIntervalMs
-    this.#slowness.sample(tickDelayMs)
-    this.#lastTickMs = performance.now()
-
     this.load.sample(appliedCommands)
     this.#appliedSamples.push(applied)
     if (this.#appliedSamples.length > lagTicksMax + 1) this.#appliedSamples.shift()
@@ -297,14 +313,16 @@ export class GroupStatus {
   #createReport(): Omit<Report, 'reaches'> {
     const { status } = this.#replica
     const nodeList = this.#listNodeids().sort((a, b) => a - b)
-    const problems = this.adaptProblems([...findNodeProblems(status), ...this.problems.listForNode()])
+    const replicaProblems = this.#listReplicaProblems(status.self.nodeid)
+    const problems = this.adaptProblems([...replicaProblems, ...this.problems.listForNode()])
 
     return {
       name: this.name ?? hostname(),
       url: this.url,
       version: this.#buildVersion,
       role: status.role,
-      state: determineState(status),
+      availability: isReturningVoter(status) ? 'catching-up' : this.availability(),
+      state: isReturningVoter(status) ? 'catching-up' : statesByAvailability[status.availability],
       problems: problems.sort(worstFirst),
       nodeList: nodeList.length === 0 ? null : nodeList,
       settings: this.settings,
@@ -337,12 +355,9 @@ function determineRole(
   return voterIds.includes(node) ? 'voter' : 'standby'
 }
 
-function determineState({ self, role, standbys, catchingUp, primary }: ReplicaStatus): Report['state'] {
-  // Under the `votequorum` policy, a returning voter acts as a standby at first (R5.45).
-  const isReturningVoter = role === 'voter' && standbys.includes(self.nodeid)
-  if (catchingUp !== null || isReturningVoter) return 'catching-up'
-
-  return primary ? 'ready' : 'no-quorum'
+/** Under the `votequorum` policy, a returning voter acts as a standby at first (R5.45). */
+function isReturningVoter({ self, role, standbys }: ReplicaStatus): boolean {
+  return role === 'voter' && standbys.includes(self.nodeid)
 }
 
 /** Hides the effects that a draining node is still performing, because their keys may contain names. */

@@ -13,7 +13,15 @@ const recovered = { groupId: 7, recoveredMs: 1000, applied: 6, stored: 6, state:
 /** Returns the hint of the first node. */
 function adviseOn(...changes: Partial<NodeReport>[]): string {
   const nodes = changes.map((change, index) => {
-    return { ...placeholderReport, node: index + 1, heardMs: 0, drain: null, urls: [], ...change }
+    return {
+      ...placeholderReport,
+      node: index + 1,
+      availability: 'blocked' as const,
+      heardMs: 0,
+      drain: null,
+      urls: [],
+      ...change,
+    }
   })
   return `${explainRecoveries(nodes)[0]?.problems[0]?.hint}`
 }

@@ -5,15 +5,15 @@
 // node can judge that from its own status, so the advice is derived here, from the reports of all nodes.
 
 import type { NodeReport, Problem } from '@quorate/client'
+import { describeNodes } from '@quorate/core/internal'
 import { cliName } from '../../service/cli-name.ts'
-import { nameNodes } from './operator-messages.ts'
 
 /** The codes with which a node reports that voters are missing, although they may only have been replaced. */
 const missingVoterCodes = new Set(['no-quorum', 'bootstrap', 'cut-off'])
 
 type History = Pick<NodeReport, 'groupId' | 'recoveredMs'>
 
-/** Whether the log indexes of two nodes are comparable. An empty node and release 0.1.0 name no group. */
+/** Whether the log indexes of two nodes are comparable. An empty node names no group. */
 export function mayShareHistory(a: History, b: History): boolean {
   if (a.groupId === null || b.groupId === null) return true
   return a.groupId === b.groupId && a.recoveredMs === b.recoveredMs
@@ -64,7 +64,7 @@ function explainProblem(problem: Problem, report: NodeReport, nodes: readonly No
   const sides = findSides(first, nodes)
   if (sides.recovered !== undefined) return problem
 
-  const subject = `${nameNodes(replaced.map(({ node }) => node))} ${replaced.length === 1 ? 'is' : 'are'}`
+  const subject = `${describeNodes(replaced.map(({ node }) => node))} ${replaced.length === 1 ? 'is' : 'are'}`
   const message = `Nothing can be committed here: ${subject} running, but out of service, because the group was recovered on another node. ${describeSizes(sides)}`
   return { ...problem, message, hint: advise(first, sides) }
 }
@@ -98,9 +98,6 @@ function findSides(replaced: NodeReport, nodes: readonly NodeReport[]): Sides {
 }
 
 function isLater(other: NodeReport, replaced: NodeReport): boolean {
-  // Release 0.1.0 names no group, and then a node that works is the only sign of the later one.
-  if (other.groupId === null || replaced.groupId === null) return other.state === 'ready'
-
   return other.groupId === replaced.groupId && (other.recoveredMs ?? 0) > (replaced.recoveredMs ?? 0)
 }
 

@@ -24,7 +24,7 @@ const machine = defineMachine({
 test('a problem is reported before commands are rejected, and raising the limit stops the rejections', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const bounds = { limits: { stateBytesMax: 100_000 } }
-  const { replica, service, close } = await openNode(defineService({ machine }), {
+  const { replica, collectMetrics, close } = await openNode(defineService({ machine }), {
     group: 'text',
     transport,
     voters: [1],
@@ -33,8 +33,8 @@ test('a problem is reported before commands are rejected, and raising the limit 
   })
 
   const expectMetric = async (text: string): Promise<void> => {
-    await waitUntil(async () => (await service.metrics.metrics()).includes(text))
-    match(await service.metrics.metrics(), text)
+    await waitUntil(async () => (await collectMetrics().metrics()).includes(text))
+    match(await collectMetrics().metrics(), text)
   }
 
   try {
@@ -85,7 +85,7 @@ test('a full idempotency key quota is reported, and does not block an unrestrict
   })
   await group.createToken('admin', { role: 'operator', token: 'admin' })
 
-  const { app, replica, service } = group.node(1)
+  const { app, replica, collectMetrics } = group.node(1)
   let keys = 0
   const echo = async (token: string, length = 1): Promise<number> => {
     const headers = {
@@ -98,7 +98,7 @@ test('a full idempotency key quota is reported, and does not block an unrestrict
   }
 
   const untilReported = (code: string) =>
-    waitUntil(async () => (await service.metrics.metrics()).includes(code))
+    waitUntil(async () => (await collectMetrics().metrics()).includes(code))
 
   // The keys may take a quarter of this limit, or 5 MB including their results. The warning starts at 90 %.
   replica.admin.tune({ limits: { stateBytesMax: 20e6 } })

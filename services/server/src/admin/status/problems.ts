@@ -10,10 +10,10 @@
 import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
-import { formatExplanation } from '@quorate/util'
+import { hasOwnEvents, toProblemEvent, truncateMessage } from '@quorate/monitor/internal'
 import { Scope } from '../../access/prefixes.ts'
 import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
-import { type Timeline, truncateMessage } from './timeline.ts'
+import type { Timeline } from './timeline.ts'
 
 /** Maximum number of problems listed per source. */
 const listedMax = 10
@@ -26,9 +26,6 @@ const countedMax = 100
  * every restart.
  */
 const checksBeforeEvent = 2
-
-/** The timeline already covers these problems with its `quorum`, `transfer` and `warning` events. */
-const codesWithOwnEvents = new Set(['catching-up', 'no-quorum', 'bootstrap', 'cut-off', 'corosync-down'])
 
 interface Source extends Required<ProblemOptions> {
   readonly find: FindProblems
@@ -116,7 +113,7 @@ export class Problems {
 
       const ongoing = countOccurrence(problem, previous.get(key))
       this.#ongoing.set(key, ongoing)
-      if (ongoing.checks === checksBeforeEvent) this.#record('warn', formatExplanation(problem), problem)
+      if (ongoing.checks === checksBeforeEvent) this.#record(problem, false)
     }
 
     for (const [key, ongoing] of previous) {
@@ -129,14 +126,15 @@ export class Problems {
       if (mayPersist(problem, status.nodes)) {
         this.#ongoing.set(key, ongoing)
       } else {
-        this.#record('info', `Resolved: ${problem.message}`, problem)
+        this.#record(problem, true)
       }
     }
     this.#unlistedKeys.clear()
   }
 
-  #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {
-    this.#timeline.record({ kind: 'problem', level, message, facts: { code, node, subject } })
+  #record(problem: Problem, isResolved: boolean): void {
+    const event = toProblemEvent(problem, isResolved)
+    this.#timeline.record({ ...event, facts: { ...event.facts, subject: problem.subject } })
   }
 
   #list(scope: Source['scope']): Problem[] {
@@ -145,8 +143,8 @@ export class Problems {
 }
 
 /** Selects problems from the status. Non-critical group-wide problems come directly from their sources. */
-function needsEvent({ node, isCritical, code }: Problem): boolean {
-  return (node !== null || isCritical) && !codesWithOwnEvents.has(code)
+function needsEvent(problem: Problem): boolean {
+  return (problem.node !== null || problem.isCritical) && !hasOwnEvents(problem)
 }
 
 /** The key omits the message, which may change while the problem lasts. */

@@ -3,11 +3,12 @@
 
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { ReplicaStatus } from '@quorate/core'
+import type { Finding } from '@quorate/core/internal'
 import { formatExplanation } from '@quorate/util'
 import { test } from 'uvu'
 import { is, match, not } from 'uvu/assert'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { explainOutage, type Finding } from './operator-messages.ts'
+import { explainOutage } from './advice.ts'
 import { RingHealth } from './ring-health.ts'
 import { findGroupProblems } from './standing.ts'
 import { watchVotequorum } from './votequorum.ts'
@@ -34,7 +35,7 @@ const symptoms: Record<string, () => Finding | null | undefined> = {
   },
 
   'an unfinished round': () => {
-    const waiting = { ended: null, primary: false, catchingUp: null, obstacle: null, conflict: null }
+    const waiting = { ended: null, availability: 'blocked', catchingUp: null, obstacle: null, conflict: null }
     return explainOutage({
       ...waiting,
       members: [{ nodeid: 1 }],

@@ -49,6 +49,8 @@ export function mentionQdevice<Stall extends Explanation>(stall: Stall): Stall {
 export function explainWithQdevice(obstacle: Obstacle): Explanation | null {
   if (obstacle.reason !== 'no-quorum' || !detector.hasQdevice() || !detector.isPair()) return null
 
+  if (obstacle.unresponsive !== undefined) return null
+
   const [missingNode] = obstacle.missing
   if (missingNode === undefined) {
     return {

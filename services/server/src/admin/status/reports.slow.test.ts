@@ -48,7 +48,13 @@ async function untilSilent(context: Context, isSilent: boolean, from?: Reports):
 }
 
 test('a node that has left is still listed if it is a voter', async (context) => {
-  equal(knownNodes(context)[1], { node: 2, ...placeholderReport, state: 'silent', heardMs: null })
+  equal(knownNodes(context)[1], {
+    node: 2,
+    ...placeholderReport,
+    availability: 'silent',
+    state: 'silent',
+    heardMs: null,
+  })
 
   const others = [await join(context.network, 2), await join(context.network, 3)]
   await untilNamed(context, 'host 1', 'host 2', 'host 3')

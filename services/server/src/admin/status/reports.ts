@@ -6,7 +6,7 @@
 
 import type { NodeReport } from '@quorate/client'
 import { parseJson } from '@quorate/client/internal'
-import type { Transport, View } from '@quorate/core'
+import type { Availability, Transport, View } from '@quorate/core'
 import type { Channel, Delivery, TransportEvent } from '@quorate/core/ports'
 import type { NewEvent } from '../../service/reports.ts'
 import { type Report, report as reportSchema, sharedEvent } from './schemas.ts'
@@ -53,6 +53,8 @@ export const placeholderReport: Report = {
   memoryBytes: 0,
   startedMs: 0,
 }
+
+const silence = { availability: 'silent', state: 'silent' } as const
 
 export class Reports {
   readonly #describeSelf: () => Omit<Report, 'reaches'>
@@ -169,12 +171,14 @@ export class Reports {
 
   #describeNode(node: number, self: number, nowMs: number): ReportedNode {
     const latest = this.#latestByNode.get(node)
-    if (latest === undefined) return { node, ...placeholderReport, heardMs: null, state: 'silent' }
+    if (latest === undefined) return { node, ...placeholderReport, heardMs: null, ...silence }
 
     const { report, receivedAtMs } = latest
     const ageMs = Math.round(nowMs - receivedAtMs)
     const isSilent = node !== self && (ageMs > silentAfterMs || !this.#reachableNodes.includes(node))
-    return { node, ...report, heardMs: ageMs, state: isSilent ? 'silent' : report.state }
+    if (isSilent) return { node, ...report, heardMs: ageMs, ...silence }
+
+    return { node, ...report, heardMs: ageMs, availability: report.availability ?? inferAvailability(report) }
   }
 
   #handleTransportEvent(event: TransportEvent): void {
@@ -209,6 +213,14 @@ export class Reports {
     const event = sharedEvent.safeParse(message)
     if (event.success) this.#onSharedEvent(event.data)
   }
+}
+
+/** The reports of release 0.2.0 have no availability. */
+function inferAvailability({ state, problems }: Report): Availability {
+  if (state === 'no-quorum') return 'blocked'
+  if (state === 'catching-up') return state
+
+  return problems.some(({ code }) => code === 'states-differ') ? 'halted' : 'serving'
 }
 
 /** Encodes a report, dropping problems from the end, where the least severe are, until it fits a message. */

@@ -10,9 +10,9 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { type Cmap, type ConfiguredNode, CorosyncError } from '@quorate/cmap-config'
+import { describeNodes, type Finding } from '@quorate/core/internal'
 import { cliName } from '../../service/cli-name.ts'
 import { type Link, linkHint, mtuHint, nameLinks, readLinks, toLinkKey } from './links.ts'
-import { type Finding, nameNodes } from './operator-messages.ts'
 import { mentionQdevice } from './qdevice.ts'
 
 /** Corosync's `stats` map. */
@@ -216,7 +216,7 @@ interface Connectivity {
 
 function explainInstability(symptom: Symptom, { self, reachable, unreachable }: Connectivity): Finding {
   const code = 'ring-unstable'
-  const otherHosts = reachable.length === 0 ? 'the other hosts' : nameNodes(reachable)
+  const otherHosts = reachable.length === 0 ? 'the other hosts' : describeNodes(reachable)
   const statusElsewhere = `"${cliName()} status" on ${otherHosts}`
 
   const [lostPeer] = unreachable
@@ -233,7 +233,7 @@ function explainInstability(symptom: Symptom, { self, reachable, unreachable }: 
   const nodeToStop = unreachable.length > 1 ? self : Math.max(lostPeer, self)
   return {
     code,
-    message: `${symptom.description}. Node ${self} has no link to ${nameNodes(unreachable)}`,
+    message: `${symptom.description}. Node ${self} has no link to ${describeNodes(unreachable)}`,
     hint:
       `If Corosync does not run there, see ${statusElsewhere}. Otherwise check ${linkHint}. ` +
       `Until the link works, stop Corosync on node ${nodeToStop} only: run "systemctl stop corosync" there. ` +

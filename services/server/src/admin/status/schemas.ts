@@ -36,6 +36,8 @@ const dateMsMax = 8.64e15
 
 const latency = z.object({ p50: nonNegative, p99: nonNegative })
 
+const availabilities = ['serving', 'agreeing', 'catching-up', 'blocked', 'halted', 'down', 'stopped'] as const
+
 /**
  * The report that each node broadcasts about itself. Any new field needs a default, because older builds do
  * not send it.
@@ -50,6 +52,7 @@ export const report = z.object({
   role: z
     .enum(['voter', 'standby', 'learner'])
     .describe('A standby has all data, and can be added to the voters. A learner never votes'),
+  availability: z.enum(availabilities).optional(),
   state: z.enum(['ready', 'catching-up', 'no-quorum']),
   problems: z
     .array(problem)
@@ -126,10 +129,15 @@ const nodeReport = z
       .describe(
         'Age of the report in milliseconds; `null` without a report. Most fields are then placeholders',
       ),
+    availability: z
+      .enum([...availabilities, 'silent'])
+      .describe(
+        "Whether the node serves clients: its replica's availability, or `silent` if the node has left, or has not reported for three seconds. The other fields then describe its last report",
+      ),
     state: z
       .enum([...report.shape.state.options, 'silent'])
       .describe(
-        '`silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report',
+        'How the node takes part in the group. `ready` means that it is part of a majority and up to date, even if it is halted',
       ),
   })
   .meta({ title: 'NodeReport', description: 'A node as another one sees it' })

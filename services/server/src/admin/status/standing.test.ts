@@ -1,74 +1,16 @@
 // Tests that the worst problem is reported if a node or a group has several.
 
 import type { NodeReport } from '@quorate/client'
-import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
+import { DirectChannelMonitor } from './direct-channel.ts'
 import { placeholderReport } from './reports.ts'
 import { findGroupProblems, summarize } from './standing.ts'
-
-const healthy = {
-  self: { nodeid: 1 },
-  voters: { nodeids: [1] },
-  primary: true,
-  ended: null,
-  obstacle: null,
-  conflict: null,
-  catchingUp: null,
-  members: [{ nodeid: 1, pid: 1 }],
-  applied: 100,
-  stored: { waitingMs: 0 },
-  divergences: 0,
-  slowConsumers: [],
-  unreadableMembers: [],
-} as unknown as ReplicaStatus
-
-test('a node reports a conflicting history, whether or not it is primary', () => {
-  const conflict = { reason: 'strangers', nodeids: [2], data: 'both' } as const
-
-  for (const primary of [true, false]) {
-    is(summarize([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
-  }
-})
-
-test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
-  const firstCode = (changes: object): string =>
-    [...findNodeProblems({ ...healthy, ...changes })][0]?.code ?? 'ok'
-
-  is(firstCode({}), 'ok')
-  is(firstCode({ stored: null }), 'ok')
-  is(firstCode({ stored: { waitingMs: 5000 } }), 'ok')
-  is(firstCode({ stored: { waitingMs: 5001 } }), 'slow-disk')
-  is(firstCode({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
-  is(firstCode({ divergences: 1 }), 'diverged')
-  is(firstCode({ hasWrongClock: true }), 'wrong-clock')
-  is(firstCode({ hasDisputedClock: true }), 'clocks-disagree')
-  is(firstCode({ divergences: 1, primary: false }), 'no-quorum')
-  is(
-    firstCode({ stored: { waitingMs: 5001 }, ended: new QuorateError('StorageFailed', 'Disk full') }),
-    'StorageFailed',
-  )
-})
-
-test('a process is slow if most of its checks are late, and its disk is then not blamed', () => {
-  /** A process is slow if its median timer delay reaches 200 ms, and a disk if a write takes 500 ms. */
-  const codesAfter = (delaysMs: readonly number[], writeMs: number): string[] => {
-    const slowness = new SlownessMonitor()
-    for (const delayMs of delaysMs) slowness.sample(delayMs)
-    return slowness
-      .findProblems({ stored: { writeMs, waitingMs: 0 } } as ReplicaStatus)
-      .map(({ code }) => code)
-  }
-
-  equal(codesAfter([60_000, 1, 1], 5), [])
-  equal(codesAfter([60_000, 1, 1], 600), ['slow-disk'])
-  equal(codesAfter([900, 300, 1, 4000, 700, 900], 600), ['slow-process'])
-})
 
 const createReport = (node: number, changes: Partial<NodeReport> = {}): NodeReport => ({
   node,
   ...placeholderReport,
+  availability: 'serving',
   state: 'ready',
   applied: 100,
   heardMs: 500,
@@ -127,6 +69,17 @@ test('an unstable ring takes precedence over the lost majority that it causes', 
   const instability = { code: 'ring-unstable', message: '', hint: '' }
 
   is(summarizeGroup([alone], 4_000, { instability }).code, 'ring-unstable')
+})
+
+test('a round that may still end in time is no problem, and hides none', () => {
+  const agreeing: Partial<NodeReport> = { state: 'no-quorum', availability: 'agreeing' }
+
+  equal(summarizeGroup([agreeing]), {
+    ok: true,
+    code: 'ok',
+    message: 'The nodes are agreeing on how to continue',
+  })
+  is(summarizeGroup([agreeing, {}, { state: 'silent' }]).code, 'silent')
 })
 
 test('a drained node is not a problem, unless all nodes are drained', () => {

@@ -5,20 +5,17 @@
 // are left out. A node is silent if its reports have stopped arriving, and the ring is stalled if Corosync
 // delivers no reports at all.
 //
-// See node-problems.ts for the problems that a node finds in itself, and problems.ts for those of services.
+// Each report has the problems that its node finds in itself: those of its replica, and those from problems.ts.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import { formatRoughDuration } from '@quorate/client/base'
+import { describeNodes, type Finding, lagMsMax } from '@quorate/core/internal'
 import { formatExplanation } from '@quorate/util'
 import { cliName } from '../../service/cli-name.ts'
 import { isReplaced, mayShareHistory } from './histories.ts'
 import { mtuHint } from './links.ts'
-import { type Finding, nameNodes } from './operator-messages.ts'
 import { mentionQdevice } from './qdevice.ts'
-
-/** A disk or a node that lags by more than this is too slow. */
-export const lagMsMax = 5_000
 
 /** Every node reports once a second, so the ring is stalled if Corosync delivers none for this long. */
 export const stalledAfterMs = 2_000
@@ -65,7 +62,7 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
   if (instability !== null) yield criticalForGroup(instability)
 
   const self = findOwnReport(group)
-  const isSelfBlocked = self !== undefined && self.state !== 'ready'
+  const isSelfBlocked = self !== undefined && isBlocked(self)
   if (isSelfBlocked) yield* self.problems
 
   // While the ring is unstable or stalled, every node seems silent, so none of them is blamed.
@@ -87,20 +84,20 @@ function* findOutages(group: Group, observations: Observations): Iterable<Proble
 /** Yields the problems that the nodes report themselves, and those found by comparing their reports. */
 function* findProblemsInReports(group: Group, { appliedBefore }: Observations): Iterable<Problem> {
   const reporting = group.nodes.filter(({ state }) => state !== 'silent')
-  const ready = reporting.filter(({ state }) => state === 'ready')
-  const blocked = reporting.filter(({ state }) => state !== 'ready')
+  const blocked = reporting.filter(isBlocked)
+  const working = reporting.filter((report) => !isBlocked(report))
 
   // If this node is blocked, it has already listed its problems, which other blocked nodes often just repeat.
   const self = findOwnReport(group)
-  const listed = self?.state === 'ready' ? [] : (self?.problems ?? [])
+  const listed = self !== undefined && isBlocked(self) ? self.problems : []
   const isNew = ({ code }: Problem): boolean => !listed.some((problem) => problem.code === code)
 
-  const comparable = ready.filter(
+  const comparable = working.filter(
     (report) => self !== undefined && !isReplaced(self) && mayShareHistory(report, self),
   )
 
   yield* blocked.flatMap(attributeProblems).filter(isNew)
-  yield* ready.flatMap(attributeProblems)
+  yield* working.flatMap(attributeProblems)
   yield* comparable.filter(({ applied }) => applied < appliedBefore).map(describeLag)
   yield* findNodeListMismatch(reporting)
 
@@ -134,6 +131,9 @@ export function summarize(problems: readonly Problem[], nodes: readonly NodeRepo
   // A silent voter would have been a critical problem, so any silent nodes at this point have no vote.
   const reporting = nodes.filter(({ state }) => state !== 'silent')
   let message = reporting.length < nodes.length ? 'All voters are ready' : 'All nodes are ready'
+  if (reporting.some(({ availability }) => availability === 'agreeing')) {
+    message = 'The nodes are agreeing on how to continue'
+  }
 
   if (problems.length === 1) message += ', but 1 problem needs attention'
   if (problems.length > 1) message += `, but ${problems.length} problems need attention`
@@ -142,6 +142,11 @@ export function summarize(problems: readonly Problem[], nodes: readonly NodeRepo
   if (draining.length > 0) message += `. No new work goes to node ${draining.join(' or ')}`
 
   return { ok: true, code: 'ok', message }
+}
+
+/** A node that is only between two epochs has no problem that could explain the state of the others. */
+function isBlocked({ state, availability }: NodeReport): boolean {
+  return state !== 'ready' && availability !== 'agreeing'
 }
 
 function findOwnReport(group: Group): NodeReport | undefined {
@@ -159,7 +164,7 @@ function describeStall(
 ): Problem {
   let message = `Corosync has delivered nothing for ${formatRoughDuration(quietMs)}, so a host has probably died or was cut off`
   const suspects = unreachable.filter((node) => ringMembers.includes(node))
-  if (suspects.length > 0) message += `: there is no link to ${nameNodes(suspects)}`
+  if (suspects.length > 0) message += `: there is no link to ${describeNodes(suspects)}`
 
   let hint = 'Wait until Corosync has excluded the host'
   if (failureDetectionMs !== 0) hint += `, which takes up to ${formatRoughDuration(failureDetectionMs)}`

@@ -4,7 +4,6 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { openNode } from '../../node/node.ts'
 import { defineService } from '../../service/define-service.ts'
-import { createTimerCheck } from './timers.ts'
 
 const machine = defineMachine({
   name: 'reminders',
@@ -27,10 +26,10 @@ const machine = defineMachine({
 test('late and postponed timers are problems until the hints are followed', async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'reminders', transport, voters: [1], log: null }
-  const { replica, service, close } = await openNode(defineService({ machine, setup() {} }), options)
+  const { replica, collectMetrics, close } = await openNode(defineService({ machine, setup() {} }), options)
   const untilReported = (expected: string) =>
     waitUntil(async () => {
-      const codes = (await service.metrics.metrics()).match(/timers-\w+(?=".* 1$)/gm) ?? []
+      const codes = (await collectMetrics().metrics()).match(/timers-\w+(?=".* 1$)/gm) ?? []
       return codes.sort().join(' ') === expected
     })
 
@@ -53,35 +52,6 @@ test('late and postponed timers are problems until the hints are followed', asyn
   } finally {
     await close()
   }
-})
-
-test('timers that are only briefly late are not a problem', () => {
-  const status = { nowMs: 0, applied: 0, timers: { lateMs: 0, postponed: 0 } }
-  const check = createTimerCheck({ status })
-
-  const counts = [9_000, 9_000, 0, 2_000, 2_000, 2_000, 1_999].map((lateMs) => {
-    status.nowMs += 1_000
-    status.applied += 1
-    status.timers.lateMs = lateMs
-    return [...check()].length
-  })
-
-  // Timers must be at least 2 s late for 2 s, which is true only at the sixth check.
-  equal(counts, [0, 0, 0, 0, 0, 1, 0])
-})
-
-test('timers are not blamed while the group applies nothing, or just after it has resumed', () => {
-  const status = { nowMs: 0, applied: 0, timers: { lateMs: 0, postponed: 0 } }
-  const check = createTimerCheck({ status })
-
-  const counts = [1, 1, 1, 1, 1, 1, 1, 2, 3, 4].map((applied) => {
-    status.nowMs += 1_000
-    status.timers.lateMs += 1_000
-    status.applied = applied
-    return [...check()].length
-  })
-
-  equal(counts, [0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
 })
 
 test.run()

@@ -6,8 +6,8 @@
 
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'
+import { describeNodes, type Finding, spellActions } from '@quorate/core/internal'
 import { cliName } from '../../service/cli-name.ts'
-import { type Finding, nameNodes, recoverVotersHint } from './operator-messages.ts'
 
 type TiebreakerSettings = Pick<QuorumSettings, 'twoNode' | 'device'>
 
@@ -40,11 +40,11 @@ export function* findToleranceProblems(
 function describeFixedVoters(nonVoters: readonly number[], hosts: readonly number[]): Finding {
   // Three or more hosts are better off with `majority`, which needs no fencing. With two, it would tolerate
   // no failure.
-  const fix = hosts.length > 2 ? switchPolicyHint('majority') : recoverVotersHint(hosts)
+  const fix = hosts.length > 2 ? switchPolicyHint('majority') : spellActions(cliName()).recoverVoters(hosts)
 
   return {
     code: 'fixed-voters',
-    message: `A group with the policy votequorum keeps its voters, so ${nameNodes(nonVoters)} cannot vote`,
+    message: `A group with the policy votequorum keeps its voters, so ${describeNodes(nonVoters)} cannot vote`,
     hint: `To let all hosts vote, ${fix}`,
   }
 }
@@ -54,7 +54,7 @@ function describeTooFewVoters(
   hosts: readonly number[],
   settings: TiebreakerSettings,
 ): Finding {
-  let message = `The group survives no failure of a voter, because the policy majority needs ${nameNodes(voters)}`
+  let message = `The group survives no failure of a voter, because the policy majority needs ${describeNodes(voters)}`
   if (hasTiebreaker(settings)) message += '. Neither two_node nor a qdevice changes this'
 
   const hint =

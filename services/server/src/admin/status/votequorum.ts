@@ -5,9 +5,9 @@
 
 import { existsSync } from 'node:fs'
 import type { QuorumSettings } from '@quorate/cmap-config'
+import type { Finding } from '@quorate/core/internal'
 import { cliName } from '../../service/cli-name.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import type { Finding } from './operator-messages.ts'
 import { enableQdeviceCommand, setQdeviceDetector } from './qdevice.ts'
 
 /** The socket for Pacemaker's alert agent, on hosts with Pacemaker (see debian/quorate-fenced.socket). */

@@ -63,6 +63,13 @@ test('diverged states are a critical problem until they agree', async () => {
   // Replicas compare their states in each new epoch.
   await group.crash(1)
   is((await untilProblem(group, 'states-differ')).standing.ok, false)
+  await waitUntil(
+    () =>
+      group
+        .node(3)
+        .service.status.nodes.map((node) => node.availability)
+        .join() === 'silent,halted,halted',
+  )
 
   const { body } = await app.inject('/metrics')
   match(body, /^quorate_problems\{code="states-differ",critical="true",node="\d"\} 1$/m)

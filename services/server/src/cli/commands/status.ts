@@ -100,14 +100,27 @@ function formatMetrics(report: NodeReport): string[] {
   ]
 }
 
+const availabilityLabels: Readonly<Record<NodeReport['availability'], string>> = {
+  serving: 'ready',
+  agreeing: 'agreeing',
+  'catching-up': 'catching-up',
+  blocked: 'no-quorum',
+  halted: 'halted',
+  down: 'corosync-down',
+  stopped: 'stopped',
+  silent: 'silent',
+}
+
 export function formatNodeState(
-  { state, heardMs, drain }: NodeReport,
+  { state, availability, heardMs, drain }: NodeReport,
   { quorum }: Pick<Status, 'quorum'>,
 ): string {
   // From outside the majority, a dead node looks the same as one that is carrying on without us.
   if (state === 'silent' && !quorum) return 'unknown'
 
-  const label = state === 'silent' && heardMs !== null ? `silent for ${formatRoughDuration(heardMs)}` : state
+  // A node of release 0.2.0 responds without the availability.
+  let label = availabilityLabels[availability] ?? state
+  if (state === 'silent' && heardMs !== null) label += ` for ${formatRoughDuration(heardMs)}`
   if (drain === null) return label
 
   const hasWorkLeft = drain.effects.length > 0 || drain.isLeading

@@ -1,7 +1,8 @@
 # Alert rules for Prometheus. They use only /metrics, which needs no token, and expect that the name of each scrape job
-# starts with "quorate". See docs/operate/monitoring.md.
+# starts with "quorate". See docs/operate/monitoring.md. A bare replica has no CLI: where a hint names "quorate status" or
+# "quorate events", read its log.
 #
-# Each node reports the problems of all nodes. So most rules drop the label "instance", and one problem is one alert.
+# Several nodes can report the same problem. So most rules drop the label "instance", and one problem is one alert.
 # A node may be away for five minutes, which is enough for an upgrade or a reboot.
 groups:
   - name: quorate-nodes

@@ -1,4 +1,4 @@
-// A shorthand for declaring a service's Prometheus gauges.
+// A shorthand for declaring Prometheus gauges.
 
 import { QuorateError } from '@quorate/core'
 import { Gauge, type Registry } from 'prom-client'
@@ -8,7 +8,7 @@ export type Gauges = Readonly<Record<string, readonly [help: string, read: () =>
 
 /**
  * Registers gauges whose values are read on each scrape. During an upgrade, the state may not have the
- * version that the service expects, in which case a gauge that reads it reports no value.
+ * version that your code expects, in which case a gauge that reads it reports no value.
  */
 export function addGauges(registry: Registry, prefix: string, gauges: Gauges): void {
   for (const [name, [help, read]] of Object.entries(gauges)) {

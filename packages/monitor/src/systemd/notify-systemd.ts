@@ -34,6 +34,7 @@ const statusEvents: readonly ReplicaEventName[] = [
   'catching-up',
   'current',
   'diverged',
+  'halt',
   'down',
   'stopped',
 ]
@@ -207,26 +208,38 @@ class Notifier implements SystemdNotifier {
   }
 }
 
-/** Describes a replica in one line for `systemctl status`. commands/install/restart.ts parses this line. */
+/** Describes a replica in one line for `systemctl status`. The server's `install` command parses this line. */
 function formatStatus(status: ReplicaStatus): string {
-  const { ended, members, primary, obstacle, catchingUp, leader, drainingUntil } = status
-  if (ended !== null) return `ended: ${ended.message}`
-  if (members.length === 0) return 'the local corosync is down, or the group cannot be joined; trying again'
-
+  const { ended, members, obstacle, leader, drainingUntil } = status
   const drainPrefix = drainingUntil === null ? '' : 'draining, '
   const membership = `${drainPrefix}members: ${members.length}`
 
-  if (catchingUp !== null) return `catching up, ${membership}`
-  if (primary && leader !== null) return `primary, ${membership}, led by node ${leader.nodeid}`
-  if (primary) return `primary, ${membership}`
-  if (obstacle === null) return `not primary, ${membership}`
-  return `not primary (${formatObstacle(obstacle)}), ${membership}`
+  switch (status.availability) {
+    case 'serving':
+      return leader === null
+        ? `primary, ${membership}`
+        : `primary, ${membership}, led by node ${leader.nodeid}`
+    case 'halted':
+      return `halted, because the states differ, ${membership}`
+    case 'catching-up':
+      return `catching up, ${membership}`
+    case 'agreeing':
+    case 'blocked':
+      return obstacle === null
+        ? `not primary, ${membership}`
+        : `not primary (${formatObstacle(obstacle)}), ${membership}`
+    case 'down':
+      return 'the local corosync is down, or the group cannot be joined; trying again'
+    case 'stopped':
+      return `ended: ${ended?.message}`
+  }
 }
 
 function formatObstacle(obstacle: Obstacle): string {
   const withNodes = (label: string, nodeids: readonly number[]): string =>
     nodeids.length === 0 ? obstacle.reason : `${obstacle.reason}, ${label}: ${nodeids.join(', ')}`
 
+  if (obstacle.unresponsive !== undefined) return withNodes('no response from nodes', obstacle.unresponsive)
   if ('missing' in obstacle) return withNodes('missing nodes', obstacle.missing)
   if ('nodeids' in obstacle) return withNodes('nodes', obstacle.nodeids)
   return obstacle.reason
