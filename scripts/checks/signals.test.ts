@@ -81,6 +81,7 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
     'Nodes.current.send': (options) => nodes.current.send(unused, options),
     'Nodes.ask': (options) => nodes.ask(unused, options),
     'Replica.barrier': (options) => replica.barrier(options),
+    'Replica.events': (options) => replica.events(options),
     'Replica.once': (options) => replica.once('warning', options),
     'Replica.read': (options) => replica.read(() => 0, options),
     'Replica.ready': (options) => replica.ready(options),

@@ -128,7 +128,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'A node that hears nothing keeps its watches, and stays ready.',
     scenario: 'a node whose daemon hangs',
     changes: [
-      { file: 'services/server/src/node/majority.ts', text: 'this.#silenceMs < limitMs', becomes: 'true' },
+      { file: 'packages/monitor/src/silence.ts', text: 'this.#silenceMs < limitMs', becomes: 'true' },
     ],
   },
   'idleness-costs-the-majority': {
@@ -136,7 +136,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     scenario: 'idleness, a pause',
     changes: [
       {
-        file: 'services/server/src/node/majority.ts',
+        file: 'packages/monitor/src/silence.ts',
         text: 'this.#silenceMs >= probeAfterMs',
         becomes: 'false',
       },

@@ -8,7 +8,7 @@ import type { Storage, Stored } from '../ports/storage.ts'
 import { statesDiffer } from './calls/call-errors.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
 import type { Condition } from './health/conditions.ts'
-import type { Problem } from './health/health.ts'
+import type { Problem } from './health/problem.ts'
 import type { StatusFacts } from './reports/status.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 

@@ -15,6 +15,7 @@ import { ReplicaAdmin } from './admin.ts'
 import { notAFunction, startingOver } from './calls/call-errors.ts'
 import {
   type CallOptions,
+  checkCallOptions,
   checkSignalOption,
   checkSubmitOptions,
   type SubmitOptions,
@@ -24,10 +25,11 @@ import type { Term } from './effects/leadership.ts'
 import { createRegistrations, type EffectHandlers, type PerformOptions } from './effects/perform-options.ts'
 import { type Availability, findAvailability } from './health/availability.ts'
 import { ReplicaInternals } from './internals.ts'
+import { collectStatus } from './reports/collect-status.ts'
 import { copyReport } from './reports/copy-report.ts'
 import type { ReplicaEventMap, ReplicaEventName } from './reports/events.ts'
 import type { EmittedStream } from './reports/machine-events.ts'
-import { collectStatus, type ReplicaStatus } from './reports/status.ts'
+import type { ReplicaStatus } from './reports/status.ts'
 import type { BoundSelector } from './reports/subscriptions.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
@@ -361,11 +363,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * @throws {QuorateError} `Overloaded`, from the iteration, if more than `limits.unreadEventsMax` events are
-   * unread
+   * unread, and `Aborted` once the signal has fired
    */
-  events(): EmittedStream<EventOf<M>> {
+  events(options: Pick<CallOptions, 'signal'> = {}): EmittedStream<EventOf<M>> {
+    checkCallOptions(options, ['signal'])
+
     const select = (events: readonly unknown[]) => this.#view.selectEvents(events, this.#runtime.version)
-    return this.#runtime.machineEvents.openStream(select) as EmittedStream<EventOf<M>>
+    return this.#runtime.machineEvents.openStream(select, options.signal) as EmittedStream<EventOf<M>>
   }
 
   /**

@@ -36,6 +36,15 @@ test('disks keep their content when all processes are killed together', async ()
   await cluster.close()
 })
 
+test('await using closes the replicas', async () => {
+  const cluster = await startCounters()
+  const replica = cluster.service(1)
+
+  await cluster[Symbol.asyncDispose]()
+
+  equal([replica.availability, cluster.services.size], ['stopped', 0])
+})
+
 test('a paused process applies no commands, and catches up when it resumes', async () => {
   const cluster = await startCounters()
   const first = cluster.service(1)

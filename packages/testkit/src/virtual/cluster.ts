@@ -206,6 +206,10 @@ export class VirtualCluster<
     this.#throwIfStartFailed()
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   #repairAtRandom(): void {
     const random = this.#random
     if (random.oneIn(repairOneIn)) this.network.heal()

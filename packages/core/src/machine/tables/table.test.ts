@@ -19,6 +19,17 @@ test('entries are sorted by the UTF-16 code units of their keys', () => {
   assert.equal([createTable().first()?.[0], createTable().last()?.[0]], ['', '\uffff\uffff'])
 })
 
+test('the entries have the methods of iterators, also for the compiler', () => {
+  assert.equal(
+    createTable()
+      .range({ from: 'a1' })
+      .map(([key]) => key)
+      .take(2)
+      .toArray(),
+    ['a1', 'a10'],
+  )
+})
+
 test('range includes the key `from`, excludes the key `below`, and returns at most `limit` entries', () => {
   assert.equal(keysOf(createTable().range({ from: 'a1', below: 'b' })), ['a1', 'a10', 'a2', 'ab'])
   assert.equal(keysOf(createTable().range({ from: 'a0', below: 'a2', reverse: true })), ['a10', 'a1'])

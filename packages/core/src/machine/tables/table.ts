@@ -39,7 +39,7 @@ export type { TablePart, TableRange }
 const shownKeyLength = 20
 
 /** Entries of a table, in key order. The values are frozen. */
-export type TableEntries<Value> = IterableIterator<[key: string, value: Immutable<Value>]>
+export type TableEntries<Value> = IteratorObject<[key: string, value: Immutable<Value>], undefined, unknown>
 
 /**
  * The result of `range`, `prefix`, `where` or `whereRange` without a `limit`, which a service's watch can

@@ -1,7 +1,8 @@
 // Condenses what a replica knows about itself into one value, so that no consumer has to combine flags.
 
 import { isQuorum } from '../../model/group.ts'
-import type { ReplicaRuntime } from '../runtime.ts'
+import type { Loop } from '../loop/loop.ts'
+import type { Participation } from '../members/participation.ts'
 
 /**
  * Whether a replica serves commands and linearizable reads. With any value but `serving` and `agreeing`,
@@ -18,8 +19,14 @@ import type { ReplicaRuntime } from '../runtime.ts'
  */
 export type Availability = 'serving' | 'agreeing' | 'catching-up' | 'blocked' | 'halted' | 'down' | 'stopped'
 
-export function findAvailability(runtime: ReplicaRuntime): Availability {
-  const { ended, participation, loop } = runtime
+interface ReplicaParts {
+  readonly ended: Error | null
+  readonly participation: Participation
+  readonly loop: Loop
+}
+
+export function findAvailability(parts: ReplicaParts): Availability {
+  const { ended, participation, loop } = parts
 
   if (ended !== null) return 'stopped'
   if (participation.isPrimary) return loop.isHalted ? 'halted' : 'serving'
@@ -29,10 +36,10 @@ export function findAvailability(runtime: ReplicaRuntime): Availability {
   if (participation.members.length === 0) return 'down'
   if (participation.catchingUp !== null) return 'catching-up'
 
-  return participation.isBetweenEpochs && mayHaveQuorum(runtime) ? 'agreeing' : 'blocked'
+  return participation.isBetweenEpochs && mayHaveQuorum(parts) ? 'agreeing' : 'blocked'
 }
 
-function mayHaveQuorum({ participation, loop }: ReplicaRuntime): boolean {
+function mayHaveQuorum({ participation, loop }: ReplicaParts): boolean {
   const { voters, quorum } = loop.engine.state
   if (voters.policy === 'votequorum') return quorum?.quorate === true
 

@@ -4,25 +4,13 @@
 // Every read of the status is a check. Checks also run once a second, but only after somebody has subscribed
 // to the `problem` event, so that an idle replica on virtual time can skip ahead.
 
-import type { Explanation } from '@quorate/util'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { ReplicaEventMap, ReplicaEventName } from '../reports/events.ts'
 import type { StatusFacts } from '../reports/status.ts'
 import type { Warning, WarningOf } from '../reports/warnings.ts'
 import { spellActions } from './actions.ts'
 import { type Condition, conditions, type Facts, type PastWarning } from './conditions.ts'
-
-/** Something that is wrong right now. Its `hint` says what to do. */
-export interface Problem extends Explanation {
-  /** Identifies the kind of problem, such as `no-quorum` or `memory-full`. */
-  readonly code: string
-
-  /** The node that has the problem; `null` if it concerns the whole group. */
-  readonly node: number | null
-
-  /** True if a replica or the group does not work. */
-  readonly isCritical: boolean
-}
+import type { Problem } from './problem.ts'
 
 interface HealthOptions {
   readonly clock: Clock

@@ -5,6 +5,8 @@
 
 import { QuorateError } from '../../errors.ts'
 import type { Index } from '../../model/entry.ts'
+import { callCancelled } from '../calls/call-errors.ts'
+import { onAbort } from '../calls/call-options.ts'
 
 /** An event that the machine emitted with `ctx.emit`. */
 export interface Emitted<Event = unknown> {
@@ -17,7 +19,7 @@ export interface Emitted<Event = unknown> {
 
 /**
  * A stream of events. It closes when you call `return()` or leave a `for await` loop, or when the replica
- * stops.
+ * stops. It fails when its signal fires.
  */
 export type EmittedStream<Event = unknown> = AsyncIterableIterator<Emitted<Event>, void, void> &
   AsyncDisposable
@@ -47,8 +49,14 @@ export class MachineEvents {
     this.#limits = limits
   }
 
-  openStream(select: EventSelector): EmittedStream {
-    const stream: EventStream = new EventStream(this.#limits, select, () => this.#streams.delete(stream))
+  openStream(select: EventSelector, signal?: AbortSignal): EmittedStream {
+    const stream: EventStream = new EventStream(
+      this.#limits,
+      select,
+      () => this.#streams.delete(stream),
+      signal,
+    )
+    if (signal?.aborted) return stream
 
     if (this.#isClosed) {
       stream.close()
@@ -92,15 +100,19 @@ class EventStream implements EmittedStream {
 
   readonly #limits: GetLimits
   readonly #unsubscribe: () => void
+  readonly #signal: AbortSignal | undefined
+  readonly #ignoreSignal: (() => void) | undefined
   readonly #buffer: Emitted[] = []
   readonly #pendingReads: ((result: ReadResult) => void)[] = []
   #hasUnreportedOverflow = false
   #isClosed = false
 
-  constructor(limits: GetLimits, select: EventSelector, unsubscribe: () => void) {
+  constructor(limits: GetLimits, select: EventSelector, unsubscribe: () => void, signal?: AbortSignal) {
     this.#limits = limits
     this.select = select
     this.#unsubscribe = unsubscribe
+    this.#signal = signal
+    if (signal?.aborted === false) this.#ignoreSignal = onAbort(signal, () => void this.return())
   }
 
   push(emitted: Emitted): void {
@@ -117,18 +129,21 @@ class EventStream implements EmittedStream {
 
     this.#unsubscribe()
     this.#hasUnreportedOverflow = true
-    this.#isClosed = true
+    this.close()
   }
 
   /** Marks the end of the stream. Buffered events can still be read. */
   close(): void {
     this.#isClosed = true
+    this.#ignoreSignal?.()
 
     for (const resolveRead of this.#pendingReads) resolveRead(endOfStream)
     this.#pendingReads.length = 0
   }
 
   async next(): Promise<ReadResult> {
+    this.#throwIfAborted()
+
     const emitted = this.#buffer.shift()
     if (emitted !== undefined) return { done: false, value: emitted }
 
@@ -142,7 +157,10 @@ class EventStream implements EmittedStream {
     }
 
     if (this.#isClosed) return endOfStream
-    return new Promise((resolve) => this.#pendingReads.push(resolve))
+
+    const result = await new Promise<ReadResult>((resolve) => this.#pendingReads.push(resolve))
+    if (result.done) this.#throwIfAborted()
+    return result
   }
 
   async return(): Promise<ReadResult> {
@@ -160,5 +178,9 @@ class EventStream implements EmittedStream {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return()
+  }
+
+  #throwIfAborted(): void {
+    if (this.#signal?.aborted) throw callCancelled('Aborted', this.#signal.reason, 'while events were read')
   }
 }
