@@ -69,6 +69,16 @@ export type { CommandOutcome } from './machine/run/responses.ts'
 export { type KeyedInput, keyedCommand } from './machine/state/idempotency.ts'
 export { commandFailed } from './replica/calls/call-errors.ts'
 
+// Effects and timers
+
+export { decode } from './machine/data/decode.ts'
+export { frozenCopy } from './machine/data/frozen-copy.ts'
+export type { EffectRules } from './machine/effects/definitions.ts'
+export { deriveEffectId } from './machine/effects/effect-id.ts'
+export type { Effect, Offer, Settlement } from './machine/effects/effects.ts'
+export { listEffects, listTimers } from './machine/history/pending-work.ts'
+export { nextAttemptDelayMs, toOfferedEffect } from './replica/effects/worker.ts'
+
 // The replicated state and its history
 
 export { ChunkDecoder } from './machine/data/chunk-decoder.ts'
@@ -81,5 +91,5 @@ export { ReplicatedState } from './machine/state/replicated-state.ts'
 
 // Helpers for a simulator's own API and options
 
-export { createByName, formatRoughDuration } from '@quorate/util'
+export { createByName, formatRoughDuration, reasonOf } from '@quorate/util'
 export { failOnProblem, unknownName } from './check-options.ts'

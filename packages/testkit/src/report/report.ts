@@ -2,7 +2,7 @@
 // short timeline of the log entries (steps), faults and effect attempts that most likely led to it.
 
 import { inspect } from 'node:util'
-import type { EffectOutcome, HistoryRecord, MembershipChange } from '@quorate/core'
+import type { EffectOutcome, HistoryRecord, MembershipChange, PendingEffect } from '@quorate/core'
 import { formatChange, formatValue } from './state-changes.ts'
 import { fullName, type Step } from './transcript.ts'
 
@@ -95,6 +95,18 @@ export interface EffectAttempt extends Moment {
 
   /** Counts from 1. */
   readonly attempt: number
+}
+
+export function describeAttempt(
+  { key, call, attempt, lastError }: Pick<PendingEffect, 'key' | 'call' | 'attempt' | 'lastError'>,
+  nodeid: number,
+  atMs: number,
+): EffectAttempt {
+  const actor = `node ${nodeid}`.padEnd(actorWidth)
+
+  let text = `${actor} performs ${call.name}(${formatValue(call.input)}), attempt ${attempt}`
+  if (lastError) text += `, after: ${lastError}`
+  return { atMs, text, key, attempt }
 }
 
 export function formatReport({ error, summary, steps, notes = [], attempts = [] }: FailedRun): string {

@@ -58,7 +58,9 @@ export function describeNeverRan(neverRan: readonly string[] = []): string[] {
 
   const lines = [`No seed has run these: ${neverRan.join(', ')}`]
   if (neverRan.some((label) => /^(timer|effect) /.test(label))) {
-    lines.push('To test timers and effects, use MachineStage (advance and endEffect) or VirtualCluster.')
+    lines.push(
+      'Let a client start them. In simulate, effects also need perform, and long timers need perform or check.',
+    )
   }
   return lines
 }

@@ -448,7 +448,7 @@ function withoutRetries(rules: EffectRules): EffectRules {
 }
 
 /** Returns the exponential backoff before the next attempt, or `null` if there will be none. */
-function nextAttemptDelayMs(
+export function nextAttemptDelayMs(
   { attempt }: Effect,
   { status }: EffectOutcome,
   rules: EffectRules | null,
@@ -463,11 +463,15 @@ function isEncodingError(error: unknown): boolean {
 }
 
 function toOfferedEffects(registrations: ReadonlyMap<string, Registration>): Record<string, OfferedEffect> {
-  const entries = [...registrations].map(([name, { rules, concurrency }]) => {
-    const attemptsIfLost = rules.whenLost === 'retry' ? rules.attempts : 0
-    return [name, { concurrency, attemptsIfLost }] as const
-  })
+  const entries = [...registrations].map(([name, { rules, concurrency }]) => [
+    name,
+    toOfferedEffect(rules, concurrency),
+  ])
   return Object.fromEntries(entries)
+}
+
+export function toOfferedEffect(rules: EffectRules, concurrency: number): OfferedEffect {
+  return { concurrency, attemptsIfLost: rules.whenLost === 'retry' ? rules.attempts : 0 }
 }
 
 function isSameOffer(a: Offer, b: Offer): boolean {

@@ -32,6 +32,8 @@ const knownOptions = [
   'plan',
   'beforeRun',
   'model',
+  'perform',
+  'check',
   'neverSucceeds',
 ]
 
@@ -45,7 +47,7 @@ export function checkOptions(machine: unknown, options: AnySimulateOptions): voi
   checkKeys(options, knownOptions, 'option ')
   checkScalars(options)
 
-  const { model, faults, plan, upgrade, neverSucceeds } = options
+  const { model, perform, check, faults, plan, upgrade, neverSucceeds } = options
   if (upgrade === true && machine.previous === undefined) {
     throwBadOption('upgrade is true, but the machine has no previous')
   }
@@ -54,6 +56,8 @@ export function checkOptions(machine: unknown, options: AnySimulateOptions): voi
   checkVersionOptions(machine, options, '', mayUpgrade)
 
   if (model !== undefined) checkModel(model)
+  if (perform !== undefined) checkHandlers(machine, perform)
+  if (check !== undefined && typeof check !== 'function') throwBadValue('check must be a function', check)
   if (neverSucceeds !== undefined) checkNeverSucceeds(neverSucceeds)
   if (plan !== undefined) checkPlan(plan)
   if (faults !== undefined) checkFaults(faults)
@@ -119,6 +123,17 @@ function checkClientSupportsOldestVersion(machine: Machine, path: string): void 
 function checkModel(model: unknown): void {
   if (typeof fieldOf(model, 'step') !== 'function') {
     throwBadValue('model must be an object with initial and step', model)
+  }
+}
+
+function checkHandlers(machine: Machine, handlers: unknown): void {
+  if (!isObject(handlers)) {
+    throwBadValue('perform must be an object with a function for each effect', handlers)
+  }
+
+  checkKeys(handlers, [...machine.effects.keys()], 'effect named ')
+  for (const [name, handler] of Object.entries(handlers)) {
+    if (typeof handler !== 'function') throwBadValue(`perform.${name} must be a function`, handler)
   }
 }
 

@@ -9,17 +9,20 @@ import {
   type Machine,
   MachineView,
   type ReplicatedState,
+  reasonOf,
 } from '@quorate/core/internal/simulation'
 import type { Transcript } from '../../report/transcript.ts'
 import type { CommandCounts } from '../command-counts.ts'
 import { Coverage } from '../coverage.ts'
 import { Random } from '../world/random.ts'
+import { BackgroundWork, settleStepsMax } from './background-work.ts'
 import { throwBadOption } from './check-options.ts'
 import { ClientHistory, type OnResponse, type Requester } from './client-history.ts'
 import { ClientVersions } from './client-versions.ts'
 import type {
   AnyClientOptions,
   AnyCommands,
+  AnyHandlers,
   SimulatedClient,
   SimulatedModel,
   SimulatedResponse,
@@ -27,6 +30,7 @@ import type {
 import type { Group, Workload } from './group.ts'
 import { type AppliedEntry, ObservedState } from './observed-state.ts'
 import type { Replica } from './replica.ts'
+import { Violation } from './violation.ts'
 
 type AnyClient = SimulatedClient<unknown, AnyCommands>
 type AnyResponse<Value> = SimulatedResponse<Value, unknown, AnyCommands>
@@ -47,8 +51,12 @@ export class ClientsWorkload implements Workload {
   readonly guard = true
   readonly coverage: Coverage
 
+  /** `null` unless the options have `perform` or `check`. */
+  readonly background: BackgroundWork | null
+
   readonly #group: Group
   readonly #model: SimulatedModel | undefined
+  readonly #check: AnyClientOptions['check']
   readonly #versions: ClientVersions
   readonly #clientHistory: ClientHistory
   readonly #transcript: Transcript | undefined
@@ -67,11 +75,19 @@ export class ClientsWorkload implements Workload {
     this.coverage = new Coverage(group.builds.newest)
     this.#group = group
     this.#model = options.model
+    this.#check = options.check
     this.#versions = new ClientVersions(group, options)
     this.#clientHistory = new ClientHistory(group)
     this.#transcript = transcript
 
+    const hasBackgroundWork = options.perform !== undefined || options.check !== undefined
+    this.background = hasBackgroundWork ? this.#createBackgroundWork(options.perform as AnyHandlers) : null
+
     options.beforeRun?.()
+  }
+
+  get afterRecoveryStepsMax(): number {
+    return this.background === null ? 0 : settleStepsMax
   }
 
   get counts(): CommandCounts {
@@ -160,10 +176,46 @@ export class ClientsWorkload implements Workload {
 
   checkReplicas(): void {
     this.#versions.checkInvariants()
+    if (!this.#group.world.environment.isCalm) this.background?.act()
   }
 
   checkHistory(): void {
     if (this.#model !== undefined) this.#clientHistory.checkAgainst(this.#model)
+  }
+
+  afterRecovery(): boolean {
+    if (this.background === null) return true
+    if (!this.background.settle()) return false
+
+    this.checkHistory()
+    this.#checkFinalState(this.background.hasSettled)
+    return true
+  }
+
+  #createBackgroundWork(handlers: AnyHandlers = {}): BackgroundWork {
+    const requester = { view: new MachineView(this.#group.builds.newest), path: '' }
+
+    return new BackgroundWork(this.#group, handlers, (replica, name, input, onResponse) => {
+      checkCommandExists(requester.view, name)
+      this.#clientHistory.submit(requester, replica, name, input, onResponse)
+    })
+  }
+
+  #checkFinalState(hasSettled: boolean): void {
+    const [{ loop }] = this.#group.listReplicas() as [Replica]
+    const view = new MachineView(this.#group.builds.newest)
+    const state = view.select(loop.replicated.state, loop.replicated.versions.machine)
+    const caveat = hasSettled ? '' : ` (the work had not settled after ${settleStepsMax} steps)`
+
+    let problem: unknown
+    try {
+      problem = this.#check?.(state)
+    } catch (error) {
+      throw new Violation('your check', `${reasonOf(error)}${caveat}`, { cause: error })
+    }
+
+    if (problem instanceof Promise) throwBadOption('check must not be async, because a run is synchronous')
+    if (problem) throw new Violation('your check', `${problem}${caveat}`)
   }
 
   #onNewEntry({ index, hasFiredTimers }: AppliedEntry): void {

@@ -1,8 +1,9 @@
 // The types with which users of `simulate` describe their clients and their checks. A `client` function
 // decides what to submit and read, an `invariant` inspects the replicas as they apply entries, and a `model`
-// says which responses are correct. The implementation is in clients-workload.ts.
+// says which responses are correct. `perform` has the handlers of effects, and `check` inspects the final state.
+// The implementation is in clients-workload.ts.
 
-import type { Caller, Rejection } from '@quorate/core'
+import type { Caller, EffectAttempt, Rejection } from '@quorate/core'
 import type { Machine } from '@quorate/core/internal/simulation'
 import type { Model } from '../../checker/history.ts'
 import type { Random } from '../world/random.ts'
@@ -119,7 +120,26 @@ interface VersionOptions<State, Commands, Previous> {
 export type PreviousClientOptions<M> =
   M extends Machine<infer State, infer Commands> ? VersionOptions<State, Commands, M['previous']> : never
 
-export interface ClientOptions<State, Commands, Previous = undefined>
+/** The second argument of a handler in `simulate`. */
+export interface SimulatedAttempt<Commands>
+  extends Pick<EffectAttempt, 'id' | 'key' | 'token' | 'attempt'>,
+    Pick<SimulatedClient<unknown, Commands>, 'nodeid' | 'random'> {
+  /**
+   * Sends a command from the outside world, such as a webhook that this work causes. It arrives at any node,
+   * before or after the attempt's outcome, and is repeated until it gets a response.
+   */
+  submit<Name extends keyof Commands & string>(name: Name, ...input: Input<Commands[Name]>): void
+}
+
+/** Like the handlers of `replica.perform`, but synchronous. */
+export type SimulatedHandlers<Commands, Effects> = {
+  readonly [Name in keyof Effects]?: (
+    input: Input<Effects[Name]>[0],
+    attempt: SimulatedAttempt<Commands>,
+  ) => Result<Effects[Name]>
+}
+
+export interface ClientOptions<State, Commands, Previous = undefined, Effects = unknown>
   extends VersionOptions<State, Commands, Previous> {
   /**
    * Called before each run, including the runs that shrink a failure. Use it to reset any state that `client`
@@ -129,9 +149,26 @@ export interface ClientOptions<State, Commands, Previous = undefined>
 
   /** Sequential model of the machine. At the end of a run, the history of all clients must conform to it. */
   readonly model?: SimulatedModel
+
+  /**
+   * Handlers for the machine's effects, which every replica offers to perform. The seed lets some attempts
+   * fail or time out, and loses some together with their node, before or after their handler ran.
+   */
+  readonly perform?: SimulatedHandlers<Commands, Effects>
+
+  /**
+   * Describes what is wrong with the final state, or throws. With `check` or `perform`, a run continues after
+   * the faults until its effects have ended and its timers have fired, even if they are months away.
+   */
+  // biome-ignore lint/suspicious/noConfusingVoidType: a check that asserts returns nothing
+  readonly check?: (state: State) => string | false | undefined | void
 }
 
 /** The options as the simulator handles them internally, without the types of a particular machine. */
-export type AnyClientOptions = ClientOptions<unknown, AnyCommands, Machine>
+export type AnyClientOptions = ClientOptions<unknown, AnyCommands, Machine, AnyCommands>
+
+export type AnyHandlers = Readonly<
+  Record<string, (input: unknown, attempt: SimulatedAttempt<AnyCommands>) => unknown>
+>
 
 export type AnyCommands = Record<string, (input: unknown) => unknown>

@@ -45,11 +45,11 @@ test.before.each(() => {
 
 test.after.each(() => mock.restoreAll())
 
-test('simulate lists the functions that never ran, and names the tools that can test them', () => {
+test('simulate lists the functions that never ran, and names the options that run them', () => {
   const { neverRan } = simulate(leases, { ...small, seeds: 3, client: ({ submit }) => submit('grant') })
 
   equal(neverRan, ['command $settings', 'command revoke', 'effect notify', 'timer expire'])
-  match(printed.join('\n'), /effect notify, timer expire\n.*MachineStage.*VirtualCluster/)
+  match(printed.join('\n'), /effect notify, timer expire\n.*perform or check/)
 })
 
 test('the functions of a combined machine are listed with their part', () => {

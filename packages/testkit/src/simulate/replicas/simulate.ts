@@ -5,11 +5,11 @@
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
 import { type Machine, trapModules } from '@quorate/core/internal/simulation'
-import { formatReport, RunFailure } from '../../report/report.ts'
+import { type EffectAttempt, formatReport, RunFailure } from '../../report/report.ts'
 import { Transcript } from '../../report/transcript.ts'
 import { addCounts, type CommandCounts, describeNeverSucceeded } from '../command-counts.ts'
 import { describeNeverRan, listFunctions } from '../coverage.ts'
-import type { EffectResults } from '../effect-results.ts'
+import { describeFailingEffects, type EffectResults, mergeEffectResults } from '../effect-results.ts'
 import { type Plan, shrink } from '../run.ts'
 import { isWorker } from '../workers.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'
@@ -21,8 +21,8 @@ import { type Played, play } from './play.ts'
 import { drawSetting, type Setting } from './setting.ts'
 import { Violation } from './violation.ts'
 
-export interface SimulateOptions<State, Commands, Previous = undefined>
-  extends ClientOptions<State, Commands, Previous>,
+export interface SimulateOptions<State, Commands, Previous = undefined, Effects = unknown>
+  extends ClientOptions<State, Commands, Previous, Effects>,
     RunsOptions {}
 
 export type AnySimulateOptions = AnyClientOptions & RunsOptions
@@ -59,8 +59,8 @@ interface RunsOptions {
   readonly plan?: Plan
 
   /**
-   * Commands that need not succeed in any run. Any other command that was submitted must succeed at least
-   * once. Write `previous.NAME` for a command of `previous.client`.
+   * Commands and effects that need not succeed in any run. Any other command that was submitted, and any
+   * handler that ran, must succeed at least once. Write `previous.NAME` for a command of `previous.client`.
    */
   readonly neverSucceeds?: readonly string[]
 }
@@ -75,7 +75,7 @@ export interface SimulationResult {
   /** How often each command was submitted, and how often its client received a result. */
   readonly commands: CommandCounts
 
-  /** The effects of which an attempt succeeded or failed. Only `simulateService` performs effects. */
+  /** The effects of which an attempt succeeded or failed. */
   readonly effects?: EffectResults
 
   /** The value of the `neverSucceeds` option. */
@@ -98,6 +98,8 @@ interface RunSpec {
 
 interface RunOutcome extends Played {
   readonly counts: CommandCounts
+  readonly effects: EffectResults
+  readonly attempts: readonly EffectAttempt[]
   readonly neverRan: readonly string[]
 }
 
@@ -133,8 +135,8 @@ const shrinkRunsMax = 300
  * If the machine has `previous`, half of the runs play a rolling upgrade. They fail if a migration fails, or
  * if the group never switches.
  *
- * A run performs no effects, and does not wait for long timers or leases. The functions that never ran are
- * printed, and returned as `neverRan`. Test them with `MachineStage`, `VirtualCluster` or `simulateService`.
+ * Without `perform` or `check`, a run performs no effects, and does not wait for long timers or leases. The
+ * functions that never ran are printed, and returned as `neverRan`.
  *
  * The same options produce the same runs, on every version of Node. The determinism guard is on, as in
  * development: a reducer that uses a clock or random numbers fails with an error that names them.
@@ -142,11 +144,11 @@ const shrinkRunsMax = 300
  * @throws {QuorateError} `BadOption` if an option is invalid
  * @throws {SimulationFailure} if a run violates an invariant. The error has the seed and a shrunk plan. Its
  *   message shows the last commands of that plan, and what they changed
- * @throws {Error} if a submitted command does not succeed in any run, and is not listed in `neverSucceeds`
+ * @throws {Error} if a submitted command or a handler does not succeed in any run, and is not listed in `neverSucceeds`
  */
-export function simulate<State, Commands, Previous = undefined>(
-  machine: Machine<State, Commands> & { readonly previous: Previous },
-  given: SimulateOptions<State, Commands, NoInfer<Previous>>,
+export function simulate<State, Commands, Previous = undefined, Effects = unknown>(
+  machine: Machine<State, Commands, Effects> & { readonly previous: Previous },
+  given: SimulateOptions<State, Commands, NoInfer<Previous>, NoInfer<Effects>>,
 ): SimulationResult {
   const options = given as unknown as AnySimulateOptions
   checkOptions(machine, options)
@@ -157,7 +159,9 @@ export function simulate<State, Commands, Previous = undefined>(
   // A plan is only part of a run, and a worker sees one seed at a time and leaves these checks to its parent.
   const isWholeSimulation = options.plan === undefined && !isWorker()
   if (isWholeSimulation) {
-    const problem = describeNeverSucceeded(result.commands, result.neverSucceeds)
+    const problem =
+      describeNeverSucceeded(result.commands, result.neverSucceeds) ??
+      describeFailingEffects(result.effects ?? {}, result.neverSucceeds)
     if (problem !== undefined) throw new Error(problem)
 
     for (const line of describeNeverRan(result.neverRan)) console.log(line)
@@ -190,14 +194,15 @@ function playAllSeeds(machine: Machine, options: AnySimulateOptions): Simulation
     throw untestedUpgradeError(machine, lastUpgradeRun)
   }
 
-  const { steps, events, commands, neverRan } = totals
-  return { seeds, steps, events, commands, neverSucceeds, neverRan }
+  const { steps, events, commands, effects, neverRan } = totals
+  return { seeds, steps, events, commands, effects, neverSucceeds, neverRan }
 }
 
 /** Adds up the runs that have passed. */
 class Totals {
   steps = 0
   commands: CommandCounts = {}
+  effects: EffectResults = {}
   neverRan: string[]
   readonly events: Record<string, number> = {}
   readonly #newestVersion: number
@@ -210,6 +215,7 @@ class Totals {
   add(outcome: RunOutcome): void {
     this.steps += outcome.steps
     this.commands = addCounts(this.commands, outcome.counts)
+    this.effects = mergeEffectResults(this.effects, outcome.effects)
 
     for (const [kind, count] of [...outcome.statistics.entries(), ...outcome.events.entries()]) {
       this.events[kind] = (this.events[kind] ?? 0) + count
@@ -245,6 +251,8 @@ function playRun(spec: RunSpec, createTranscript?: (group: Group) => Transcript)
   return {
     ...explained,
     counts: workload?.counts ?? {},
+    effects: workload?.background?.workers.results ?? {},
+    attempts: workload?.background?.workers.attempts ?? [],
     neverRan: workload?.coverage.listNeverRan() ?? listFunctions(machine),
   }
 }
@@ -325,6 +333,7 @@ function shrinkFailure(spec: RunSpec, original: Played): SimulationFailure {
     error: new RunFailure(violation, details, divergence?.index),
     summary: `been shrunk to ${plan.steps.length} steps`,
     steps: transcript?.steps ?? [],
+    attempts: replay.attempts,
   })
 
   return new SimulationFailure({ seed: spec.seed, plan, violation, report })

@@ -13,7 +13,7 @@
  * - `storage`: a write is inconsistent with the disk's contents, or a replica cannot load what it has stored.
  * - `machine`: a reducer has failed.
  * - `upgrade`: the group could not switch to the newest machine version, or has switched despite a hold.
- * - `your invariant`: the caller's own invariant.
+ * - `your invariant`, `your check` and `your handler`: one of the caller's own functions.
  */
 export type InvariantName =
   | `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 13}`
@@ -26,6 +26,8 @@ export type InvariantName =
   | 'machine'
   | 'upgrade'
   | 'your invariant'
+  | 'your check'
+  | 'your handler'
 
 export class Violation extends Error {
   readonly invariant: InvariantName

@@ -1,18 +1,14 @@
 // Detects bugs in the user's functions. A node is designed to survive such bugs and merely logs them, so
 // without these checks a run would pass even if, say, a timer threw every time it fired.
 
-import { AssertionError } from 'node:assert'
 import { inspect } from 'node:util'
-import { describeWarning, type Machine, QuorateError, type Warning } from '@quorate/core'
+import { describeWarning, type Machine, type Warning } from '@quorate/core'
 import type { OpenNode } from '@quorate/server'
 import { RunFailure } from '../../report/report.ts'
+import { isProgrammingError } from '../../simulate/effect-results.ts'
 
 /** How long a command's caller gets to report a failure first, since its report includes the stack. */
 const callerGraceMs = 100
-
-const causeDepthMax = 8
-const programmingErrorClasses = [TypeError, ReferenceError, RangeError, SyntaxError, AssertionError]
-const programmingErrorCodes = ['BadOption', 'InvalidInput', 'Unserializable']
 
 export class BugDetector {
   readonly #expectedErrors: readonly RegExp[]
@@ -86,19 +82,4 @@ function describeFunctionKind(phase: string): string {
   if (phase === 'timers') return 'The timer'
   if (phase === 'effects') return 'done of the effect'
   return 'The function'
-}
-
-/**
- * Returns whether `error`, or one of its causes, points to a mistake in the code. Not every error does,
- * because throwing is also the normal way for a handler to fail its attempt.
- */
-function isProgrammingError(error: unknown, depth = 0): boolean {
-  if (error instanceof QuorateError) return programmingErrorCodes.includes(error.code)
-  if (!(error instanceof Error)) return false
-
-  // `fetch` reports a network failure as a TypeError.
-  if (error.message === 'fetch failed') return false
-
-  if (programmingErrorClasses.some((errorClass) => error instanceof errorClass)) return true
-  return depth < causeDepthMax && isProgrammingError(error.cause, depth + 1)
 }

@@ -3,8 +3,7 @@
 
 import type { EffectOutcome, HistoryEntry, HistoryRecord, Machine, Replica } from '@quorate/core'
 import type { OpenNode, Service } from '@quorate/server'
-import { type EffectAttempt, RunFailure } from '../../report/report.ts'
-import { formatValue } from '../../report/state-changes.ts'
+import { describeAttempt, type EffectAttempt, RunFailure } from '../../report/report.ts'
 import { fullName, Transcript } from '../../report/transcript.ts'
 import { Coverage } from '../../simulate/coverage.ts'
 import { type EffectResults, mergeEffectResults } from '../../simulate/effect-results.ts'
@@ -16,7 +15,6 @@ import type { ServiceCluster } from './service-cluster.ts'
 type ObserverOptions = Pick<SimulateServiceOptions<AnyService>, 'invariant' | 'expectedErrors'>
 
 /** Width of the column in the report's timeline that says who acted. */
-const actorWidth = 9
 
 /** Time for a bug that was found at the last moment to fail the run before it passes. */
 const lateFailureGraceMs = 1_000
@@ -143,17 +141,13 @@ export class Observer {
     for (const effect of replica.admin.effects()) {
       if (effect.nodeid !== nodeid) continue
 
-      const { key, attempt, lastError } = effect
-      const id = `${attempt} ${key}`
+      const id = `${effect.attempt} ${effect.key}`
       currentIds.add(id)
 
       // A replica that is catching up replays assignments that were meant for its node's earlier processes.
       if (knownIds.has(id) || !replica.hasQuorum) continue
 
-      const actor = `node ${nodeid}`.padEnd(actorWidth)
-      let text = `${actor} performs ${effect.call.name}(${formatValue(effect.call.input)}), attempt ${attempt}`
-      if (lastError) text += `, after: ${lastError}`
-      this.attempts.push({ atMs: performance.now(), text, key, attempt })
+      this.attempts.push(describeAttempt(effect, nodeid, performance.now()))
     }
 
     return currentIds
