@@ -1,4 +1,4 @@
-// Tests the files that `install` writes. test/guides/tutorial.all.test.ts runs `install` on real hosts.
+// Tests the files that `install` writes. test/guides/service-tutorial.all.test.ts runs `install` on real hosts.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
