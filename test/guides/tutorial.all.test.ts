@@ -124,7 +124,6 @@ test('the simulation finds the bug that the page suggests', async () => {
 
 /** Prints the metrics of three replicas: when they are healthy, have a full memory, and are halted. */
 const incidents = `
-import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, MemoryNetwork, openReplica } from '@quorate/core'
 import { monitorReplica } from '@quorate/monitor'
 
@@ -138,7 +137,9 @@ const monitors = replicas.map((replica) => monitorReplica(replica))
 await Promise.all(replicas.map((replica) => replica.ready()))
 
 async function scrapeWith(codes) {
-  while (!replicas.every(({ status }) => status.problems.map(({ code }) => code).join() === codes)) await sleep(20)
+  for (const replica of replicas) {
+    while (replica.status.problems.map(({ code }) => code).join() !== codes) await replica.once('problem')
+  }
   return Promise.all(monitors.map(async ({ fetch }) => (await fetch({ url: '/metrics' })).text()))
 }
 const limit = (stateBytesMax) => replicas.forEach(({ admin }) => admin.tune({ limits: { stateBytesMax } }))

@@ -62,7 +62,10 @@ export const tryAcquireOptionNames = {
   value: true,
 } as const
 
-export const acquireOptionNames = { waitMs: true, ...tryAcquireOptionNames } as const
+export const acquireOptionNames: typeof tryAcquireOptionNames & { readonly waitMs: true } = {
+  waitMs: true,
+  ...tryAcquireOptionNames,
+}
 
 interface Grant {
   /** Id of the request. */

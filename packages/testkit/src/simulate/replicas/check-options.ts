@@ -2,7 +2,6 @@
 // so these checks do not rely on the declared types.
 
 import { inspect } from 'node:util'
-import { QuorateError } from '@quorate/core'
 import {
   failOnProblem,
   isMachine,
@@ -12,9 +11,8 @@ import {
   unknownName,
 } from '@quorate/core/internal/simulation'
 import { denseFaults, type FaultPlan } from '../world/fault-plan.ts'
+import { messagePrefix, throwBadOption } from './bad-option.ts'
 import type { AnySimulateOptions } from './simulate.ts'
-
-const messagePrefix = 'simulate: '
 
 /** The integer options, each with its minimum. */
 const integerMinimums = { seed: 0, seeds: 1, nodes: 1, learners: 0, steps: 0 } as const
@@ -61,10 +59,6 @@ export function checkOptions(machine: unknown, options: AnySimulateOptions): voi
   if (neverSucceeds !== undefined) checkNeverSucceeds(neverSucceeds)
   if (plan !== undefined) checkPlan(plan)
   if (faults !== undefined) checkFaults(faults)
-}
-
-export function throwBadOption(message: string): never {
-  throw new QuorateError('BadOption', messagePrefix + message)
 }
 
 function checkScalars(options: object): void {

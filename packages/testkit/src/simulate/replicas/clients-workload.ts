@@ -16,7 +16,7 @@ import type { CommandCounts } from '../command-counts.ts'
 import { Coverage } from '../coverage.ts'
 import { Random } from '../world/random.ts'
 import { BackgroundWork, settleStepsMax } from './background-work.ts'
-import { throwBadOption } from './check-options.ts'
+import { throwBadOption } from './bad-option.ts'
 import { ClientHistory, type OnResponse, type Requester } from './client-history.ts'
 import { ClientVersions } from './client-versions.ts'
 import type {

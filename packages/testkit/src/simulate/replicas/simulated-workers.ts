@@ -21,7 +21,7 @@ import {
 import { describeAttempt, type EffectAttempt } from '../../report/report.ts'
 import { type EffectResults, isProgrammingError, mergeEffectResults } from '../effect-results.ts'
 import { mixSeeds, type Random } from '../world/random.ts'
-import { throwBadOption } from './check-options.ts'
+import { throwBadOption } from './bad-option.ts'
 import type { AnyHandlers } from './clients.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
