@@ -111,8 +111,11 @@ function limitMemory({ nodes }: Nodes, stateBytesMax: number): void {
 /** Makes a replica report a state that nodes in one process cannot reach, or cannot stay in. */
 function overrideStatus(nodes: Nodes, nodeid: number, changes: Partial<ReplicaStatus>): void {
   const { replica } = nodes.node(nodeid)
-  const { status } = replica
-  Object.defineProperty(replica, 'status', { value: { ...status, ...changes } })
+  const status = { ...replica.status, ...changes }
+  Object.defineProperties(replica, {
+    status: { value: status },
+    availability: { value: status.availability },
+  })
 }
 
 /** Returns the metrics with every matching series set to `value`. */
@@ -338,7 +341,7 @@ test('a blank node that joins causes no alert, unless its transfer takes over an
   await expectAlerts([before, hold(await scrapeAll(nodes))], [])
 
   const catchingUp = { from: 0, to: 1000, bytes: 1, donor: 1 } as ReplicaStatus['catchingUp']
-  overrideStatus(nodes, 3, { primary: false, catchingUp })
+  overrideStatus(nodes, 3, { availability: 'catching-up', primary: false, catchingUp })
   const fetching = await scrapeAll(nodes, 'catching-up')
   await expectAlerts([before, hold(fetching, 55)], [])
   await expectAlerts([before, hold(fetching, 65)], ['QuorateCatchUpSlow'])

@@ -431,7 +431,9 @@ test('a request fails if a long response is cut off or times out', async (contex
 })
 
 test('a job can be started manually after the final occurrence of its cron expression', async (context) => {
-  is((await runOnce(context, { cron: '0 0 0 1 1 * 2020', command: 'true' })).status, 'succeeded')
+  const cron = `0 0 0 1 1 * ${new Date().getUTCFullYear()}`
+
+  is((await runOnce(context, { cron, command: 'true' })).status, 'succeeded')
 })
 
 // Handlers in applications
