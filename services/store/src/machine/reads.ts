@@ -79,9 +79,24 @@ export function readPrevious(state: StoreState, { previous }: KeyWrite): KeyValu
   return exists(version) ? version : undefined
 }
 
-/** Yields a key's changes, newest first. Compacted changes are left out even if they are still stored. */
-export function* readHistory(state: StoreState, key: Key): Generator<Version, void> {
-  let version = readVersion(state, state.keys.get(key) ?? state.deleted.get(key))
+/** Returns the position of a key's first change in a revision. Yields for each other change that it visits. */
+export function* findChange(state: StoreState, key: Key, revision: number): Pausable<Position | undefined> {
+  const changes = state.changes.range({ from: positionAt(revision), below: positionAt(revision + 1) })
+
+  for (const [position, change] of changes) {
+    if (change.key === key) return position
+    yield
+  }
+  return undefined
+}
+
+/**
+ * Yields a key's changes, newest first. Compacted changes are left out even if they are still stored.
+ *
+ * @param start the position of the first change to yield. Default: the key's latest change
+ */
+export function* readHistory(state: StoreState, key: Key, start?: Position): Generator<Version, void> {
+  let version = readVersion(state, start ?? state.keys.get(key) ?? state.deleted.get(key))
 
   while (version !== undefined) {
     const isCompactedDeletion = version.value === null && version.modRevision < state.compacted

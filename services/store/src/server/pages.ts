@@ -10,7 +10,7 @@ import { type PageEntry, pageFields } from '@quorate/server'
 import type { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
 import type { StoreReplica } from '../machine/machine.ts'
-import { readHistory, type KeyValue as StoredKey, scan } from '../machine/reads.ts'
+import { findChange, readHistory, type KeyValue as StoredKey, scan } from '../machine/reads.ts'
 import { readKey } from '../machine/single-keys.ts'
 import {
   encodeKey,
@@ -124,9 +124,11 @@ export function* listHistory(
   checkHistoryId(replica, historyId)
 
   let lastListedRevision = cursorRevision === undefined ? Number.POSITIVE_INFINITY : Number(cursorRevision)
-  for (const { modRevision: revision, value, version, lease, timeMs, by } of readHistory(state, key)) {
-    // This skips the earlier pages. It also skips the first of two changes in one transaction, because only
-    // the second was ever visible.
+  const start = cursorRevision === undefined ? undefined : yield* findChange(state, key, lastListedRevision)
+
+  for (const { modRevision: revision, value, version, lease, timeMs, by } of readHistory(state, key, start)) {
+    // This skips what the earlier pages have listed. It also skips the first of two changes in one
+    // transaction, because only the second was ever visible.
     if (revision >= lastListedRevision) {
       yield undefined
       continue
