@@ -1,5 +1,6 @@
 // The calls whose cost is measured. They use only the public API of a build, which may be another commit's.
 
+import { hash } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -19,10 +20,17 @@ export type Call = (caller: number) => Promise<unknown>
 /** Number of calls in flight. */
 export const callers = 64
 
-const value = 'v'.repeat(100)
+/** 100 characters that do not repeat one byte. */
+const value = hash('shake256', 'cost', { outputLength: 50 })
 
-/** Number of keys that the puts overwrite in turn. */
+/** Number of keys that the puts overwrite. */
 const keys = 20_000
+
+/**
+ * The distance between the keys of two puts. This prime visits every key, and lands in another leaf of the
+ * table each time. Keys in order would hide the cost of copying leaves.
+ */
+const keyStride = 7919
 
 /** Each function starts three nodes from the build in `root`. */
 export const workloads = {
@@ -36,7 +44,7 @@ export const workloads = {
     const store = new StoreClient({ urls: [group.url(1)] })
 
     let puts = 0
-    return () => store.put(`key/${puts++ % keys}`, value)
+    return () => store.put(`key/${(puts++ * keyStride) % keys}`, value)
   },
 
   /** A client acquires a free lock and releases it. */
