@@ -200,6 +200,7 @@ test('an option of a related call is rejected, too', async () => {
 
   const accepted = await listAccepted([
     ['putAll', () => store.putAll([], { ttlMs: 1 } as never), 'ttlMs'],
+    ['an expiry', () => store.putAll([{ key: 'a', value: 'b', expiresAtMs: 1 } as never]), 'expiresAtMs'],
     ['an item', () => store.putAll([{ key: 'a', value: 'b', ttlMs: 1 } as never]), 'ttlMs'],
     ['tryAcquire', () => locks.tryAcquire('a', { waitMs: 1 } as never), 'waitMs'],
     ['session.tryAcquire', () => session.tryAcquire('b', { waitMs: 1 } as never), 'waitMs'],

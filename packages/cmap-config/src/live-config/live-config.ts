@@ -293,8 +293,12 @@ export class LiveConfig<T> implements AsyncDisposable {
       this.#documentProblems = problems
     }
 
-    const [entry] = await this.#track(map, { key }, ({ differences }) => check(differences.at(-1)?.value))
-    check(entry)
+    const entries = await this.#track(map, { key }, ({ differences }) => {
+      for (const difference of differences) {
+        if (difference.key === key) check(difference.value)
+      }
+    })
+    check(entries.find((entry) => entry.key === key))
   }
 
   #enqueue(changes: SourceChanges): void {

@@ -79,7 +79,8 @@ function checkJson(value: unknown, path: string[], allowsToJson: boolean): void 
   if (allowsToJson && typeof Reflect.get(value, 'toJSON') === 'function') return
 
   const isArray = Array.isArray(value)
-  if (!isArray && !isPlainObject(value)) throwInvalidField(nameField(path), jsonRule, value)
+  const isEnvironment = value === Reflect.get(globalThis, 'process')?.env
+  if (!isArray && !isPlainObject(value) && !isEnvironment) throwInvalidField(nameField(path), jsonRule, value)
   if (path.length === depthMax) {
     throwInvalidField(
       nameField(path.slice(0, 1)),

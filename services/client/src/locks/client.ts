@@ -137,7 +137,12 @@ export class LockClient implements AsyncDisposable {
   /** Returns who holds a lock and who waits for it. This also works for an unused lock. */
   async get(lock: string, ...extra: []): Promise<LockInfo> {
     checkNoOptions(extra)
-    return this.#calls.query('get', { lock })
+    const info = await this.#calls.query('get', { lock })
+
+    // Nodes of 0.2.0 do not send this field, and without a token, `forceRelease` would have no condition.
+    const shownTokens = info.holders.flatMap(({ token }) => token ?? [])
+    const { highestToken = shownTokens.length === 0 ? null : Math.max(...shownTokens) } = info
+    return { ...info, highestToken }
   }
 
   /**
@@ -163,7 +168,7 @@ export class LockClient implements AsyncDisposable {
   /**
    * Takes a lock away from all of its holders. Returns how many requests held it. Needs the role `operator`.
    *
-   * @param options.token the `highestToken` of the lock as you saw it
+   * @param options.token the `highestToken` that `get` returned
    * @throws {ServiceError} `no-lock` if nobody holds it, or `not-holder` if the highest token is not `token`
    */
   async forceRelease(lock: string, options: { readonly token?: number | undefined } = {}): Promise<number> {

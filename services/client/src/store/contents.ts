@@ -32,7 +32,9 @@ const metadataFields = new Set(['type', 'revision', 'expiresAtMs', 'lease'])
  * @throws {ServiceError} `bad-request` if it has any other field, such as `ttlMs`
  */
 export function pickContent({ key, keyBase64, value, encoding, ...rest }: KeyContent): KeyContent {
-  const unknown = Object.keys(rest).find((name) => !metadataFields.has(name))
+  // Without a revision, the item does not come from the store, so its author expects an expiry to apply.
+  const wasRead = 'revision' in rest
+  const unknown = Object.keys(rest).find((name) => !wasRead || !metadataFields.has(name))
   if (unknown !== undefined) {
     throwInvalidField('An item of putAll', 'have only the fields key, keyBase64, value and encoding', unknown)
   }

@@ -61,12 +61,19 @@ export function forceReleaseByToken(
 }
 
 /** Returns `null` if nobody holds the lock. */
-export function findHighestToken({ tokens }: Pick<ReadonlyLockState, 'tokens'>, lock: string): number | null {
+export function findHighestToken(
+  { tokens, lastToken }: Pick<ReadonlyLockState, 'tokens' | 'lastToken'>,
+  lock: string,
+): number | null {
   const prefix = lockPrefix(lock)
   let highestToken: number | null = null
 
-  for (const [key] of tokens.prefix(prefix)) {
-    highestToken = Math.max(highestToken ?? 0, Number(key.slice(prefix.length)))
+  for (const [key] of tokens.prefix(prefix, { reverse: true })) {
+    const digits = key.slice(prefix.length)
+    highestToken = Math.max(highestToken ?? 0, Number(digits))
+
+    // The keys sort as strings, so the first token of full length is the highest. That is normally the first one.
+    if (digits.length === `${lastToken}`.length) break
   }
   return highestToken
 }

@@ -85,16 +85,21 @@ test('a host name that no request can have is rejected', () => {
   parse('a_b.example.com 10.0.0.1 fd00::1')
 })
 
-/** Returns the error of a node whose unit has this settings file, or '' if it would start. */
-function checkSettings(content: string | Uint8Array): string {
+/** Returns the error or the warning of a node whose unit has this settings file, or '' if there is neither. */
+function checkSettings(content: string | Uint8Array, env = {}): string {
   const folder = temporaryFolder('credentials')
   writeFileSync(join(folder, 'environment-file'), content)
 
+  let warning = ''
+  const warn = (message: unknown): void => {
+    warning = `warning: ${message}`
+  }
+
   try {
-    checkSettingsFile('counter', { CREDENTIALS_DIRECTORY: folder })
-    return ''
+    checkSettingsFile('counter', { warn }, { ...env, CREDENTIALS_DIRECTORY: folder })
+    return warning
   } catch (error) {
-    return (error as Error).message
+    return `error: ${(error as Error).message}`
   }
 }
 
@@ -111,7 +116,7 @@ for (const [name, content, problem] of [
   ['a value in Latin-1', Buffer.from('A=1\nB=hunter2\xe4\n', 'latin1'), /line 2: .*UTF-8/],
   ['UTF-16', Buffer.from('\ufeffA=1\nB=2\n', 'utf16le'), /^[^\n]*\n[^\n]*line 1: .*UTF-8[^\n]*$/],
 ] as const) {
-  test(`a settings file with ${name} is rejected, without its values`, () => {
+  test(`a settings file with ${name} is reported, without its values`, () => {
     const message = checkSettings(content)
 
     match(message, problem)
@@ -119,6 +124,26 @@ for (const [name, content, problem] of [
     not.match(message, 'hunter2')
   })
 }
+
+test('a node refuses to start only if it loses one of its own settings', () => {
+  const verdictOf = (content: string, env = {}) => checkSettings(content, env).split(':')[0]
+  const afterComment = '# See C:\\\nQUORATE_PORT=1\n'
+
+  for (const content of ['export QUORATE_PORT=1', 'QUORATE-PORT=1', "A='\nQUORATE_PORT=1", afterComment]) {
+    is(verdictOf(content), 'error', content)
+  }
+  for (const content of [
+    'export LANG=C',
+    'set -a',
+    'QUORATE_A=1\nexport QUORATE_A',
+    "A='\n#QUORATE_PORT=1",
+  ]) {
+    is(verdictOf(content), 'warning', content)
+  }
+
+  // A newer systemd reads the line after the comment.
+  is(verdictOf(afterComment, { QUORATE_PORT: '1' }), '')
+})
 
 test('a settings file is accepted if systemd reads all of it', () => {
   for (const content of [

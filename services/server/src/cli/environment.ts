@@ -53,19 +53,27 @@ export function checkVariables(node: AnyCommand, log: Pick<Logger, 'warn'>): voi
  * Checks the settings file of a service's unit. Only root can read that file, so the unit passes a copy as a
  * credential (see debian/quorate.service). A node without that credential has nothing to check.
  *
- * @throws {UsageError} if systemd has dropped a line
+ * @throws {UsageError} if systemd has dropped one of the node's own settings. Other lines only cause a warning
  */
-export function checkSettingsFile(service: string, env: NodeJS.ProcessEnv = process.env): void {
+export function checkSettingsFile(
+  service: string,
+  log: Pick<Logger, 'warn'>,
+  env: NodeJS.ProcessEnv = process.env,
+): void {
   const credentials = env['CREDENTIALS_DIRECTORY']
   if (credentials === undefined) return
 
   const copy = join(credentials, 'environment-file')
   if (!existsSync(copy)) return
 
-  const problems = findDroppedLines(readFileSync(copy)).map(({ line, reason }) => `line ${line}: ${reason}.`)
-  if (problems.length === 0) return
+  const droppedLines = findDroppedLines(readFileSync(copy), env)
+  if (droppedLines.length === 0) return
 
-  throw new UsageError([`systemd drops a part of ${locateSettings(service)}.`, ...problems].join('\n'))
+  const problems = droppedLines.map(({ line, reason }) => `line ${line}: ${reason}.`)
+  const message = [`systemd drops a part of ${locateSettings(service)}.`, ...problems].join('\n')
+  if (droppedLines.some(({ losesSetting }) => losesSetting)) throw new UsageError(message)
+
+  log.warn(message)
 }
 
 function listVariables(command: AnyCommand): string[] {

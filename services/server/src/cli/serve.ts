@@ -346,7 +346,7 @@ async function runNodeProcess<M extends Machine, Own>(
 
   try {
     checkVariables(cli, log)
-    checkSettingsFile(cliName())
+    checkSettingsFile(cliName(), log)
 
     await runUntilStopped(program, options, log)
   } catch (error) {

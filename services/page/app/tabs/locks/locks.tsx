@@ -250,7 +250,9 @@ function ReleaseDialog({ lock, onClose }: { readonly lock: LockInfo; onClose(): 
   const { lock: name, holders, waiters } = lock
   const soleHolder = holders.length === 1 ? holders[0] : undefined
   const whoLoses = soleHolder ? `${describeRequester(soleHolder)} loses` : 'All holders lose'
-  const token = lock.highestToken ?? 0
+
+  // Nodes of 0.2.0 do not send the highest token.
+  const token = lock.highestToken ?? Math.max(...holders.map((holder) => holder.token ?? 0))
 
   return (
     <ConfirmDialog

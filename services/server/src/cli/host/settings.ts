@@ -18,6 +18,10 @@ const statement = new RegExp(
   'gs',
 )
 
+/** Matches an attempt to set one of our variables, even in a form that systemd does not read. */
+const ownAssignment = /^[^#;\n]*QUORATE[\w-]*[ \t]*[=:]/m
+
+const unclosedQuote = /^["']/
 const doubleQuotedEscape = /\\(["\\`$\n])/g
 const unquotedEscape = /\\(.)/gs
 
@@ -75,12 +79,19 @@ export interface DroppedLine {
 
   /** Says why, and what to do. It never quotes a value, which may be a secret. */
   readonly reason: string
+
+  /** True if the node loses one of its own settings. */
+  readonly losesSetting: boolean
 }
 
-/** Finds the lines of an `EnvironmentFile=` that have no effect, or that hide other lines from systemd. */
-export function findDroppedLines(content: Buffer): DroppedLine[] {
+/**
+ * Finds the lines of an `EnvironmentFile=` that have no effect, or that hide other lines from systemd.
+ *
+ * @param env the variables that systemd has passed on
+ */
+export function findDroppedLines(content: Buffer, env: NodeJS.ProcessEnv): DroppedLine[] {
   const notUtf8 = 'it is not UTF-8, so systemd ignores the whole file. Convert it, for example with iconv'
-  if (content.includes(0)) return [{ line: 1, reason: notUtf8 }]
+  if (content.includes(0)) return [{ line: 1, reason: notUtf8, losesSetting: true }]
 
   const text = content.toString()
   const droppedLines: DroppedLine[] = []
@@ -88,17 +99,27 @@ export function findDroppedLines(content: Buffer): DroppedLine[] {
   for (const { 0: source, index, groups = {} } of text.matchAll(statement)) {
     if (groups['comment'] !== undefined) continue
 
+    const { name = '', rest = '' } = groups
     const earlierLines = text.slice(0, index).split('\n')
     const hasInvalidBytes = source.includes('\ufffd') && !isUtf8(content)
-    const reason = hasInvalidBytes ? notUtf8 : findProblem(groups, earlierLines.at(-2) ?? '')
-    if (reason !== undefined) droppedLines.push({ line: earlierLines.length, reason })
+
+    // Before version 254, systemd continues a comment that ends with a backslash.
+    const isInComment =
+      /^[ \t]*[#;].*\\$/.test(earlierLines.at(-2) ?? '') &&
+      env[name.trim()] !== parseSettings(source)[name.trim()]
+    const reason = hasInvalidBytes ? notUtf8 : findProblem(groups, isInComment)
+    if (reason === undefined) continue
+
+    const lostText = unclosedQuote.test(rest) ? text.slice(index) : source
+    const losesSetting = hasInvalidBytes || ownAssignment.test(lostText)
+    droppedLines.push({ line: earlierLines.length, reason, losesSetting })
   }
   return droppedLines
 }
 
 function findProblem(
   { name = '', quoted = '', rest }: Readonly<Record<string, string | undefined>>,
-  previousLine: string,
+  isInComment: boolean,
 ): string | undefined {
   if (name.startsWith('\ufeff')) return 'it starts with a byte order mark. Save the file without the mark'
   if (/^export\s/.test(name)) return 'systemd is not a shell. Remove "export"'
@@ -106,9 +127,8 @@ function findProblem(
     return 'it must be a comment or NAME=VALUE, with only letters, digits and _ in the name'
   }
 
-  // systemd continues a comment in this way before version 254.
-  if (/^[ \t]*[#;].*\\$/.test(previousLine)) return 'the comment above it ends with a backslash. Remove that'
-  if (/^["']/.test(rest)) return 'its value takes up the rest of the file. Close the quote'
+  if (isInComment) return 'the comment above it ends with a backslash. Remove that'
+  if (unclosedQuote.test(rest)) return 'its value takes up the rest of the file. Close the quote'
 
   const hiddenName = /\n[ \t]*(QUORATE_\w+)=/.exec(quoted + rest)?.[1]
   if (hiddenName === undefined) return undefined
