@@ -148,6 +148,7 @@ const healthy = await scrapeWith('')
 limit(2 ** 20)
 const full = await scrapeWith('memory-full')
 limit(2 ** 30)
+await scrapeWith('')
 await replicas[0].submit.differ()
 const halted = await scrapeWith('states-differ')
 

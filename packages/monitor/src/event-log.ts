@@ -32,7 +32,6 @@ const messageLengthMax = 1_000
 export class EventLog {
   readonly #log: Logger | null
   readonly #onWrite: (event: LogEvent) => void
-  readonly #windowTimer = setInterval(() => this.#finishWindow(), rateLimit.windowMs).unref()
 
   /** Number of events of each kind in the current rate limit window, including those that were dropped. */
   readonly #windowCounts = new Map<string, number>()
@@ -45,14 +44,12 @@ export class EventLog {
 
   /** Writes an event, unless its kind has exceeded the rate limit. */
   record(event: LogEvent): void {
+    if (this.#windowCounts.size === 0) setTimeout(() => this.#finishWindow(), rateLimit.windowMs).unref()
+
     const count = (this.#windowCounts.get(event.kind) ?? 0) + 1
     this.#windowCounts.set(event.kind, count)
 
     if (count <= rateLimit.eventsMax) this.#write(event)
-  }
-
-  close(): void {
-    clearInterval(this.#windowTimer)
   }
 
   #write(event: LogEvent): void {

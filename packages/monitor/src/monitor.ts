@@ -38,7 +38,10 @@ export interface Monitor extends Disposable {
   /** Like `fetch`, as a request listener for `node:http`. */
   readonly listener: (request: IncomingMessage, response: ServerResponse) => void
 
-  /** Stops the log lines and the probes. Call it before `replica.close()`. */
+  /**
+   * Stops the probes, and the log lines about members and problems. Call it before `replica.close()`, whose
+   * warnings are still logged.
+   */
   close(): void
 }
 
@@ -175,7 +178,7 @@ class ReplicaMonitor implements Monitor {
 
   #startLogging(): void {
     const { replica } = this
-    const events = this.#resources.adopt(new EventLog(this.#log), (log) => log.close())
+    const events = new EventLog(this.#log)
 
     const stopMembershipEvents = recordReplica(replica, {
       record: (event) => events.record(event),

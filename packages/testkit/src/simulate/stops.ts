@@ -43,9 +43,15 @@ export class Stops {
   readonly #endMs: number
   readonly #countsByKey = new Map<string, number>()
   #previousKey: string | undefined
+  #abandoned: string | null = null
 
   constructor(startMs: number) {
     this.#endMs = startMs + horizonMs
+  }
+
+  /** Describes a deadline that was left when `next` gave up; `null` if there was none. */
+  get abandoned(): string | null {
+    return this.#abandoned
   }
 
   /** Chooses and counts the next stop, or returns `undefined` if no deadline is left. */
@@ -53,7 +59,13 @@ export class Stops {
     const deadlines = this.#listDeadlines(timers, effects)
     const findBelow = (limit: number) => deadlines.find(({ key }) => this.#countOf(key) < limit)
     const deadline = findBelow(stopsMax.initial) ?? findBelow(stopsMax.total)
-    if (deadline === undefined) return undefined
+    if (deadline === undefined) {
+      const [pending] = deadlines
+      if (pending !== undefined) {
+        this.#abandoned = `the ${pending.key} was still pending after ${stopsMax.total} stops`
+      }
+      return undefined
+    }
 
     const { key, dueMs } = deadline
     const gapMs = dueMs - nowMs

@@ -102,7 +102,7 @@ export function startMonitoring({
   listNodes,
 }: NodeBase): Monitoring {
   const eventLog = options.isQuiet && log?.level === 'info' ? log.child({}, { level: 'warn' }) : log
-  const timeline = resources.adopt(new Timeline(eventLog), close)
+  const timeline = new Timeline(eventLog)
 
   const servesStaleReads = trackStaleReads(replica)
 

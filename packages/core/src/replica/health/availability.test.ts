@@ -38,7 +38,7 @@ const voters = [1, 2, 3]
 class Group {
   readonly network = new MemoryNetwork({ nodes: voters })
   readonly writeMs = new Map<number, number>()
-  readonly #clock = new IdleClock()
+  readonly clock = new IdleClock()
   readonly #disks = new Map(voters.map((nodeid) => [nodeid, new MemoryDisk()]))
   readonly #replicas = new Map<number, Shop>()
 
@@ -61,14 +61,14 @@ class Group {
     const storage: Storage = await (this.#disks.get(nodeid) as MemoryDisk).open()
     const write = storage.write.bind(storage)
     storage.write = (batch, done) =>
-      write(batch, (error) => this.#clock.setTimer(this.writeMs.get(nodeid) ?? 0, () => done(error)))
+      write(batch, (error) => this.clock.setTimer(this.writeMs.get(nodeid) ?? 0, () => done(error)))
 
     const options = {
       group: 'shop',
       transport: this.network.node(nodeid),
       voters,
       storage,
-      clock: this.#clock,
+      clock: this.clock,
     }
     const replica = await openReplica({ machine: defineShop(nodeid), ...options })
     for (const event of ['warning', 'no-quorum'] as const) replica.on(event, () => {})
@@ -78,7 +78,7 @@ class Group {
   /** @param observe called before each step of the clock */
   async pass(durationMs: number, observe = () => {}): Promise<void> {
     let isOver = false
-    this.#clock.setTimer(durationMs, () => {
+    this.clock.setTimer(durationMs, () => {
       isOver = true
     })
 
@@ -86,7 +86,7 @@ class Group {
       for (let turns = 0; turns < 20; turns++) await turn()
       observe()
       if (isOver) return
-      this.#clock.advance()
+      this.clock.advance()
     }
   }
 
@@ -172,6 +172,43 @@ test('voters that do not respond in time block the replica, still without the ad
   match(problems[0]?.message ?? '', 'nodes 2, 3 have not responded yet')
   not.match(problems[0]?.hint ?? '', 'recover')
   await group.pass(10_000)
+})
+
+test("a learner on a dead voter's node does not make that voter look slow", async () => {
+  await using group = await Group.open()
+  const transport = group.network.node(2)
+  const options = { group: 'shop', transport, voters, role: 'learner', clock: group.clock } as const
+  await using learner = await openReplica({ machine: defineShop(2), ...options })
+  learner.on('no-quorum', () => {})
+  await group.pass(1000)
+
+  await group.stop(2, 3)
+
+  equal(group.node(1).status.obstacle, { reason: 'no-quorum', missing: [2, 3] })
+})
+
+test('a slow voter does not hide the warning about a disk that was rolled back', () => {
+  const obstacle = {
+    reason: 'no-quorum',
+    missing: [3],
+    withoutData: [2],
+    rolledBack: [2],
+    unresponsive: [3],
+  } as const
+
+  match(
+    describeObstacle(obstacle),
+    /node 3 has not responded yet.*Do not restart the other running nodes.*mount/,
+  )
+})
+
+test('a replica that has just been opened does not blame Corosync', async () => {
+  await using group = await Group.open()
+  await group.stop(3)
+
+  await group.start(3)
+
+  equal([group.node(3).availability, group.codes(3)], ['blocked', ['no-quorum']])
 })
 
 test('effects are a problem only if no member offers their name', async () => {

@@ -33,7 +33,7 @@ export function findAvailability(parts: ReplicaParts): Availability {
 
   // A replica whose group was recovered elsewhere stays blocked, whether or not Corosync is running.
   if (loop.engine.state.isRetired) return 'blocked'
-  if (participation.members.length === 0) return 'down'
+  if (participation.members.length === 0) return participation.hasHeardFromTransport ? 'down' : 'blocked'
   if (participation.catchingUp !== null) return 'catching-up'
 
   return participation.isBetweenEpochs && mayHaveQuorum(parts) ? 'agreeing' : 'blocked'

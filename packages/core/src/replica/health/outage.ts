@@ -77,6 +77,11 @@ function explainCatchUp({ from, to, bytes, donor }: NonNullable<StatusFacts['cat
 }
 
 function explainUnfinishedRound({ members, voters }: StatusFacts): Finding {
+  if (members.length === 0) {
+    const message = 'Nothing can be committed here: this replica has not joined its group yet'
+    return { code: 'no-quorum', message, hint: 'Wait. If this lasts, check that Corosync is running' }
+  }
+
   const present = unite(members.map(({ nodeid }) => nodeid))
   const missing = voters.nodeids.filter((nodeid) => !present.includes(nodeid))
 

@@ -16,6 +16,7 @@ export function listMissing(obstacle: Obstacle): readonly number[] {
   return 'missing' in obstacle ? obstacle.missing : []
 }
 
+/** @param members the members of the view that may be voters */
 export function markUnresponsive(obstacle: RoundObstacle, members: readonly Member[]): Obstacle {
   const unresponsive = listMissing(obstacle).filter((missing) =>
     members.some(({ nodeid }) => nodeid === missing),

@@ -13,6 +13,7 @@ import { describeRing, type Member, sameMember } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { View } from '../../ports/transport.ts'
 import type { Notice } from '../../protocol/output.ts'
+import type { Message } from '../../wire/messages.ts'
 import { callCancelled, copyError, explainNotPrimary } from '../calls/call-errors.ts'
 import { type CallOptions, onCancel, throwIfAborted } from '../calls/call-options.ts'
 import type { Fetched, ReplicaEventMap, ReplicaEventName } from '../reports/events.ts'
@@ -61,6 +62,9 @@ export class Participation {
   /** Members of the current view. Empty while the local daemon is down. */
   members: readonly Member[] = []
 
+  /** False until the first view, or the first report that the daemon is down. */
+  hasHeardFromTransport = false
+
   isPrimary = false
   isQuorumLost = false
 
@@ -74,6 +78,10 @@ export class Participation {
 
   readonly #options: ParticipationOptions
   readonly #readyWaiters = new Set<(error?: QuorateError) => void>()
+
+  /** The members whose PROMISE has shown that they never vote, although a voter's node may run them. */
+  #learners: readonly Member[] = []
+
   #appliedIndex: Index = 0
   #reportedObstacle: Obstacle | null = null
 
@@ -174,6 +182,13 @@ export class Participation {
     this.#options.publish('down', { error })
   }
 
+  handleMessage(from: Member, message: Message): void {
+    this.unreadable.recordReadable(from, message)
+
+    const isFromLearner = message.type === 'promise' && message.role === 'learner'
+    if (isFromLearner && !this.#isLearner(from)) this.#learners = [...this.#learners, from]
+  }
+
   handleNotice(notice: Notice): void {
     const { publish } = this.#options
 
@@ -264,10 +279,25 @@ export class Participation {
   /** Adds what only the replica knows about the nodes that the protocol takes for missing. */
   #refine(reported: Obstacle | null): Obstacle | null {
     const obstacle = this.unreadable.explain(reported)
-    return obstacle && markUnresponsive(obstacle, this.members)
+    return (
+      obstacle &&
+      markUnresponsive(
+        obstacle,
+        this.members.filter((member) => !this.#isLearner(member)),
+      )
+    )
+  }
+
+  #isLearner(member: Member): boolean {
+    return this.#learners.some((learner) => sameMember(learner, member))
   }
 
   #changeMembers(members: readonly Member[], left: readonly Member[]): void {
+    // A process in both lists is a new one with the same pid.
+    const stayed = members.filter((member) => !left.some((other) => sameMember(other, member)))
+    this.#learners = stayed.filter((member) => this.#isLearner(member))
+
+    this.hasHeardFromTransport = true
     this.members = members
     this.unreadable.handleView(members, left)
     this.#reportedObstacle = null

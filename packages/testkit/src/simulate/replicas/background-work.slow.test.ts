@@ -154,6 +154,33 @@ test('a check alone makes a run reach a distant lease, beside a timer that repea
   ok(checkedRuns >= 3, `${checkedRuns} runs have scheduled the timers`)
 })
 
+test('a check that fails beside an unfinished timer names that timer', () => {
+  const { violation } = failureOf(() =>
+    simulate(worker, {
+      ...small,
+      steps: 300,
+      seeds: 5,
+      client: ({ submit, waiting }) => void (waiting === 0 && submit('wait')),
+      check: ({ rings }) => rings > 0 && 'it has rung',
+    }),
+  )
+
+  match(violation, 'it has rung (but the timer daily was still pending')
+})
+
+test('no node crashes if that fault is disabled', () => {
+  const faults = { weights: {} } as never
+  const { events } = simulate(worker, {
+    ...small,
+    seeds: 3,
+    faults,
+    client: work,
+    perform: { work: () => 1 },
+  })
+
+  is(events['process crashed'] ?? 0, 0)
+})
+
 test('a handler may throw to fail its attempt, but not always, and not because of a bug', () => {
   const play = (handler: () => unknown) => () =>
     simulate(worker, { ...small, steps: 400, seeds: 5, client: work, perform: { work: handler as never } })

@@ -34,9 +34,6 @@ const replyPaces = [1, 10, 100]
 export class BackgroundWork {
   readonly workers: SimulatedWorkers
 
-  /** False if the budget ran out first. */
-  hasSettled = true
-
   readonly #group: Group
   readonly #submitReply: SubmitReply
   readonly #replies = new Set<Reply>()
@@ -55,6 +52,12 @@ export class BackgroundWork {
     })
   }
 
+  /** After `settle` has returned true, describes the work that was left; `null` if there was none. */
+  get unfinished(): string | null {
+    if (this.#settleSteps > settleStepsMax) return `the work had not settled after ${settleStepsMax} steps`
+    return this.#stops?.abandoned ?? null
+  }
+
   /** Lets the workers act, and delivers their replies. Returns whether any of that is unfinished. */
   act(): boolean {
     let isBusy = false
@@ -70,10 +73,7 @@ export class BackgroundWork {
   /** Call this after each step once the group has recovered. Returns true when nothing is left to wait for. */
   settle(): boolean {
     this.#settleSteps += 1
-    if (this.#settleSteps > settleStepsMax) {
-      this.hasSettled = false
-      return true
-    }
+    if (this.#settleSteps > settleStepsMax) return true
 
     const isBusy = this.act()
     const [replica] = this.#group.listReplicas() as [Replica]

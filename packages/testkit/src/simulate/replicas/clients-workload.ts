@@ -188,7 +188,7 @@ export class ClientsWorkload implements Workload {
     if (!this.background.settle()) return false
 
     this.checkHistory()
-    this.#checkFinalState(this.background.hasSettled)
+    this.#checkFinalState(this.background.unfinished)
     return true
   }
 
@@ -201,11 +201,11 @@ export class ClientsWorkload implements Workload {
     })
   }
 
-  #checkFinalState(hasSettled: boolean): void {
+  #checkFinalState(unfinished: string | null): void {
     const [{ loop }] = this.#group.listReplicas() as [Replica]
     const view = new MachineView(this.#group.builds.newest)
     const state = view.select(loop.replicated.state, loop.replicated.versions.machine)
-    const caveat = hasSettled ? '' : ` (the work had not settled after ${settleStepsMax} steps)`
+    const caveat = unfinished === null ? '' : ` (but ${unfinished})`
 
     let problem: unknown
     try {

@@ -186,7 +186,8 @@ export class SimulatedWorkers {
     if (random.oneIn(2)) this.#callHandler(attempt, nodeid, random)
 
     // If the process survives, it reports the loss itself, like a replica that is closing.
-    if (fate === 'lost' && !world.environment.isCalm) world.injectFault('crash', nodeid)
+    const { isCalm, traits } = world.environment
+    if (fate === 'lost' && !isCalm && traits.weights.crash > 0) world.injectFault('crash', nodeid)
     return { status: fate }
   }
 

@@ -18,7 +18,6 @@ const failing = (name: string): FoundProblem => ({
 
 function trackProblems(...finders: readonly FindProblems[]) {
   const timeline = new Timeline(null)
-  timeline.close()
   const problems = new Problems(timeline)
   for (const find of finders) problems.add(find, {})
 
@@ -79,7 +78,6 @@ test('many problems are counted, and a check that throws hides no others', () =>
 
 test('a flood of one event kind is bounded, and evicts no other kind', () => {
   const timeline = new Timeline(null)
-  timeline.close()
 
   timeline.record({ kind: 'ring', level: 'info', message: 'first' })
   for (let count = 0; count < 10_000; count++) {

@@ -58,10 +58,6 @@ export class Timeline {
     }
   }
 
-  close(): void {
-    this.#log.close()
-  }
-
   #append({ kind, level, message, facts = {} }: LogEvent): void {
     this.#lastId += 1
     const events = this.#eventsByKind.get(kind) ?? []
