@@ -13,6 +13,8 @@ import {
   StoreClient,
 } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
+import { MemoryMap, shareSettings, tuneReplica } from '@quorate/cmap-config'
+import { cpgTransport } from '@quorate/cpg-transport'
 import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { test } from 'uvu'
@@ -206,6 +208,19 @@ test('an option of a related call is rejected, too', async () => {
     ['session.tryAcquire', () => session.tryAcquire('b', { waitMs: 1 } as never), 'waitMs'],
     ['campaign', () => locks.campaign('c', 'me', { value: 'you' } as never), 'value'],
     ['query', () => connection.query.list({}, { idempotencyKey: 'a' } as never), 'idempotencyKey'],
+  ])
+
+  equal(accepted, [])
+})
+
+test("the framework's calls for Corosync reject an unknown option, too", async () => {
+  const replica = { internals: {} } as never
+  const options = { misspelt: 1 } as never
+
+  const accepted = await listAccepted([
+    ['cpgTransport', () => cpgTransport(options), 'misspelt'],
+    ['shareSettings', () => shareSettings(replica, new MemoryMap(), options), 'misspelt'],
+    ['tuneReplica', () => tuneReplica(replica, new MemoryMap(), options), 'misspelt'],
   ])
 
   equal(accepted, [])

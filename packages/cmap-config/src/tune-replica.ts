@@ -1,4 +1,5 @@
 import type { Replica } from '@quorate/core'
+import { checkOptions } from '@quorate/util'
 import { isKey, keyRule } from './cmap/keys.ts'
 import type { ConfigMap } from './config-map.ts'
 import { liveConfig } from './live-config/live-config.ts'
@@ -61,9 +62,13 @@ const settingsSchema = toSchema(
 export async function tuneReplica(
   replica: TunableReplica,
   map: Pick<ConfigMap, 'track'>,
-  // The default includes the final dot. `liveConfig` would not add it if the group's name ended with a dot.
-  { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning }: TuneReplicaOptions = {},
+  options: TuneReplicaOptions = {},
 ): Promise<ReplicaTuning> {
+  checkOptions(options, { prefix: true, warning: true })
+
+  // The default includes the final dot. `liveConfig` would not add it if the group's name ended with a dot.
+  const { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning } = options
+
   // A prefix is not a complete key, so validate a sample key below it.
   if (!isKey(`${prefix}.limits.x`)) {
     const problem = `"${prefix}" cannot be part of a key (the group is "${replica.status.group}")`

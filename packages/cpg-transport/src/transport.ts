@@ -3,6 +3,7 @@
 
 import { CmapConnection } from '@quorate/cmap-config'
 import type { Transport } from '@quorate/core'
+import { checkCallOptions } from '@quorate/core/internal/tools'
 import { checkJoin, makeSystemVoteLock } from '@quorate/core/ports'
 import { unixListener } from '@quorate/corosync-ffi'
 import { CpgChannel } from './channel.ts'
@@ -57,14 +58,24 @@ const unresponsiveWarningMs = 10_000
  * const channel = await cpgTransport().join('demo', (event) => console.log(event))
  * channel.send(Buffer.from('hello'))
  */
-export function cpgTransport({
-  messageBytesMax = 64 * 1024 * 1024,
-  queueBytesMax = 16 * 1024 * 1024,
-  queueMessagesMax = 65_536,
-  packBytesMax = 16 * 1024,
-  directPort = 0,
-  waitOn,
-}: CpgTransportOptions = {}): Transport {
+export function cpgTransport(options: CpgTransportOptions = {}): Transport {
+  checkCallOptions(options, [
+    'messageBytesMax',
+    'queueBytesMax',
+    'queueMessagesMax',
+    'packBytesMax',
+    'directPort',
+    'waitOn',
+  ])
+
+  const {
+    messageBytesMax = 64 * 1024 * 1024,
+    queueBytesMax = 16 * 1024 * 1024,
+    queueMessagesMax = 65_536,
+    packBytesMax = 16 * 1024,
+    directPort = 0,
+    waitOn,
+  } = options
   checkAtLeast('messageBytesMax', messageBytesMax, 1)
   checkAtLeast('queueBytesMax', queueBytesMax, 1)
   checkAtLeast('queueMessagesMax', queueMessagesMax, 1)
@@ -78,8 +89,12 @@ export function cpgTransport({
     join: async (group, listener, directListener) => {
       checkJoin(group, listener, directListener)
 
-      const options = { ...limits, waitOn, directPort: directListener === undefined ? undefined : directPort }
-      return warnIfUnresponsive(CpgChannel.join(group, options, listener, directListener))
+      const channelOptions = {
+        ...limits,
+        waitOn,
+        directPort: directListener === undefined ? undefined : directPort,
+      }
+      return warnIfUnresponsive(CpgChannel.join(group, channelOptions, listener, directListener))
     },
     trackFailureDetection: (onChange) => warnIfUnresponsive(trackFailureDetection(onChange)),
     nodeid: () => warnIfUnresponsive(readLocalNodeId()),

@@ -1,4 +1,5 @@
 import type { Machine, Replica } from '@quorate/core'
+import { checkOptions } from '@quorate/util'
 import { isKey, keyRule } from '../cmap/keys.ts'
 import type { WritableMap } from '../config-map.ts'
 import { type ConfigProblem, reportNew } from '../live-config/problems.ts'
@@ -53,6 +54,7 @@ export async function shareSettings<M extends Machine>(
     )
   }
 
+  checkOptions(options, { prefix: true, warning: true })
   const { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning } = options
   const fullPrefix = prefix.endsWith('.') ? prefix : `${prefix}.`
   checkKeys(replica.internals, fullPrefix)
