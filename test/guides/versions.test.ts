@@ -1,4 +1,4 @@
-// The first example of docs/framework/versions.md, as printed, on a running node whose group switches versions.
+// The migration in docs/framework/versions.md, as printed, on a running node whose group switches versions.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,7 +30,8 @@ const switchAndAdd = `
 
 test("the guide's subscription continues through the switch", async () => {
   const page = readFileSync(join(root, 'docs/framework/versions.md'), 'utf8')
-  const [, example = ''] = page.split(/^```(?:ts)?$/m)
+  const [, section = ''] = page.split('## Migrate the state')
+  const [, example = ''] = section.split(/^```(?:ts)?$/m)
   const source = [
     openUpgradedReplica,
     example.replace('openReplica(', 'openUpgradedReplica('),

@@ -18,7 +18,7 @@ import { cpgTransport } from '@quorate/cpg-transport'
 import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { test } from 'uvu'
-import { equal } from 'uvu/assert'
+import { equal, ok } from 'uvu/assert'
 import { hangLimitMs } from '../support/wait-until.ts'
 
 type Case = (options: never) => unknown
@@ -217,13 +217,13 @@ test("the framework's calls for Corosync reject an unknown option, too", async (
   const replica = { internals: {} } as never
   const options = { misspelt: 1 } as never
 
-  const accepted = await listAccepted([
-    ['cpgTransport', () => cpgTransport(options), 'misspelt'],
-    ['shareSettings', () => shareSettings(replica, new MemoryMap(), options), 'misspelt'],
-    ['tuneReplica', () => tuneReplica(replica, new MemoryMap(), options), 'misspelt'],
-  ])
-
-  equal(accepted, [])
+  for (const call of [
+    () => cpgTransport(options),
+    () => shareSettings(replica, new MemoryMap(), options),
+    () => tuneReplica(replica, new MemoryMap(), options),
+  ]) {
+    ok((await describeOutcome(call)).includes('no option misspelt'), `${call}`)
+  }
 })
 
 test('a value that would not arrive as it was sent is rejected', async () => {

@@ -7,13 +7,15 @@ import { equal, ok } from 'uvu/assert'
 import { findEventSubjects, findProblemSubjects, pageHints, type Subject } from './subjects.ts'
 
 const sources = [
-  'services/server',
-  'services/jobs',
-  'services/locks',
-  'services/store',
-  'services/quorate',
+  'packages/core/src/replica/health',
+  'packages/monitor/src',
+  'services/server/src',
+  'services/jobs/src',
+  'services/locks/src',
+  'services/store/src',
+  'services/quorate/src',
 ].flatMap((name) => {
-  const folder = new URL(`../../../../${name}/src/`, import.meta.url)
+  const folder = new URL(`../../../../${name}/`, import.meta.url)
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts') && !path.includes('test'))
     .map((path) => readFileSync(new URL(path, folder), 'utf8').replace(/^ *\*.*/gm, ''))
@@ -40,7 +42,7 @@ test('each problem has a link, unless the page has nothing to link to', () => {
   ]
 
   const nodeProblemCodes =
-    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|replaced|silent|slow-.*|tls-failed|wrong-clock)$/
+    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|replaced|silent|slow-.*|strangers|tls-failed|unreadable|wrong-clock)$/
   const unlinked = codes.filter((code) => {
     const kind = /^(job|setting)s?-/.exec(code)?.[1]
     const problem = {
