@@ -220,7 +220,7 @@ test('an invalid request is rejected, and the error says what is wrong', async (
     [400, /unknown parameter ttl; known parameters: ttlMs, keepLease$/, 'PUT /keys/a?ttl=1000'],
     [
       400,
-      /unknown parameter prefx; known parameters: prefix, cursor, limit/,
+      /unknown parameter prefx; known parameters: prefix, exact, cursor, limit/,
       'POST /queries/store/list',
       asJson({ prefx: 'a' }),
     ],
