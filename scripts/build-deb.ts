@@ -39,6 +39,7 @@ export async function buildDeb(folder: string): Promise<string> {
   writeFileSync(join(source, 'debian/changelog'), await formatChangelog())
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
   copyFileSync(join(root, 'services/privileged/src/node-list.pl'), join(source, 'build/quorate/nodelist.pl'))
+  copyFileSync(join(root, 'packages/monitor/alerts.yml'), join(source, 'build/alerts.yml'))
   await writeManPages(join(source, 'build/man'))
   copyPages(join(source, 'build/doc'))
 

@@ -1,6 +1,7 @@
 // The web page's State tab in a real browser, for a user-defined service: the allocator in examples/ipam.
 
-import { DevGroup } from '@quorate/server'
+import { defineMachine } from '@quorate/core'
+import { DevGroup, defineService } from '@quorate/server'
 import type { Page } from 'playwright-core'
 import { equal, is } from 'uvu/assert'
 import { service as v1 } from '../../examples/ipam/v1.ts'
@@ -86,6 +87,23 @@ test('during an upgrade, a new node shows the state of the version that the grou
   await page.getByText('version 1').waitFor()
   await page.getByLabel('The service ipam').getByRole('link').click()
   await page.getByRole('option', { name: /lab.*10\.0\.0/ }).waitFor()
+})
+
+test('the overview shows halted nodes as halted', async (context) => {
+  let calls = 0
+  const reducers = {
+    differ(state: { value: number }) {
+      state.value = ++calls
+    },
+  }
+  const machine = defineMachine({ name: 'buggy', version: 1, initial: () => ({ value: 0 }), reducers })
+  await using group = await DevGroup.open(defineService({ machine, setup() {} }), { log: null })
+  const page = await show(context, `${group.url(1)}/#/overview`)
+
+  await group.node(1).replica.submit.differ()
+
+  await page.locator('.state.halted').nth(2).waitFor()
+  equal(await page.locator('td .state').allTextContents(), ['halted', 'halted', 'halted'])
 })
 
 test('a client gets the forms, but not the state', async (context) => {
