@@ -3,7 +3,7 @@
 
 import { CmapConnection } from '@quorate/cmap-config'
 import type { Transport } from '@quorate/core'
-import { checkCallOptions } from '@quorate/core/internal/tools'
+import { unknownName } from '@quorate/core/internal'
 import { checkJoin, makeSystemVoteLock } from '@quorate/core/ports'
 import { unixListener } from '@quorate/corosync-ffi'
 import { CpgChannel } from './channel.ts'
@@ -41,6 +41,15 @@ export interface CpgTransportOptions {
 
 const unresponsiveWarningMs = 10_000
 
+const optionNames: readonly (keyof CpgTransportOptions)[] = [
+  'messageBytesMax',
+  'queueBytesMax',
+  'queueMessagesMax',
+  'packBytesMax',
+  'directPort',
+  'waitOn',
+]
+
 /**
  * Creates a transport that uses this node's Corosync daemon.
  *
@@ -59,14 +68,8 @@ const unresponsiveWarningMs = 10_000
  * channel.send(Buffer.from('hello'))
  */
 export function cpgTransport(options: CpgTransportOptions = {}): Transport {
-  checkCallOptions(options, [
-    'messageBytesMax',
-    'queueBytesMax',
-    'queueMessagesMax',
-    'packBytesMax',
-    'directPort',
-    'waitOn',
-  ])
+  const problem = unknownName(Object.keys(options), optionNames, 'option ')
+  if (problem !== null) throw new TypeError(`cpgTransport: ${problem}`)
 
   const {
     messageBytesMax = 64 * 1024 * 1024,
