@@ -136,7 +136,8 @@ test('a client that was paused past its lease does not renew the session', async
   const urls: string[] = []
   const server = createStandIn(({ url = '' }, response) => {
     urls.push(url)
-    response.end(JSON.stringify({ result: { session: 'a', ttlMs: 3_000 } }))
+    const result = url.endsWith('/get') ? { holders: [] } : { session: 'a', ttlMs: 3_000 }
+    response.end(JSON.stringify({ result }))
   })
   await using client = new LockClient({
     urls: [`http://127.0.0.1:${await listen(server, 0)}`],

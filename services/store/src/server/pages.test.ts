@@ -29,7 +29,7 @@ function listInPages({ state }: MachineStage<typeof store>, pageSize: number, cu
       if (entry === undefined) continue
 
       cursor = entry[0]
-      revisions.push(entry[1].revision)
+      revisions.push(entry[1]?.revision ?? 0)
       if (++length === pageSize) break
     }
   }
