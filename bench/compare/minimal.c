@@ -155,11 +155,12 @@ static void print_stats(size_t count, double elapsed_us)
 	fflush(stdout);
 }
 
+static char put[] = "RrndKwuojRMjOz/rdD7rJD/NUupiuBuCtQwnZG7Vdi/XXcTd2MDyAMsFAZ1ntZL2/IIcSUeatIZAKS6ss7fEvhQelmFvsTlXaSzH";
+
 // Keeps one put per caller in flight for the given time, and prints the results as a line of JSON.
 static void measure_puts(size_t callers, double duration_ms)
 {
 	static uint32_t earlier_puts;
-	char put[put_bytes] = { 0 };
 	double start_us = now_us();
 	double end_us = start_us + 1e3 * duration_ms;
 	size_t sent = 0;
@@ -168,7 +169,7 @@ static void measure_puts(size_t callers, double duration_ms)
 	for (;;) {
 		while (sent - confirmed < callers && sent < puts_max && now_us() < end_us) {
 			latencies_us[sent] = now_us();
-			multicast(put, sizeof put);
+			multicast(put, put_bytes);
 			sent++;
 		}
 		if (confirmed == sent) {

@@ -10,6 +10,7 @@ import { fdatasyncSync, fsyncSync, openSync, writeSync } from 'node:fs'
 import { Cpg } from '@quorate/cpg-transport'
 import { measureCalls } from '../support/callers.ts'
 import { serveCommands } from '../support/line-program.ts'
+import { sampleBytes } from '../support/sample-text.ts'
 
 const putBytes = 100
 const ackBytes = 4
@@ -17,7 +18,7 @@ const logBytes = 2 ** 24
 const retryMs = 1
 
 const [logPath = '', role] = process.argv.slice(2)
-const putMessage = Buffer.alloc(putBytes)
+const putMessage = sampleBytes(putBytes)
 
 const logFd = createLog(logPath)
 let logOffset = 0

@@ -1,8 +1,6 @@
 // Generates names and values that vary as real ones do, in their length, their order and their characters. They
 // depend only on an index, so every run uses the same data.
 
-import { createHash } from 'node:crypto'
-
 const words = (
   'api billing cache checkout db eu-west feature-flags gateway images ledger mail metrics nginx orders payments ' +
   'queue registry search sessions staging tenants users vault workers zones'
@@ -40,14 +38,6 @@ export function sampleValue(index: number): string {
     (_, host) => `${pick(words, index, host)}.example.org`,
   )
   return JSON.stringify({ port: scatter(index, 5) % 65_536, hosts, note: pick(notes, index, 6) })
-}
-
-export function sampleText(length: number): string {
-  return Buffer.from(sampleBytes(length)).toString('base64').slice(0, length)
-}
-
-export function sampleBytes(length: number): Uint8Array {
-  return new Uint8Array(createHash('shake256', { outputLength: length }).digest())
 }
 
 export function times<Item>(count: number, create: (index: number) => Item): Item[] {

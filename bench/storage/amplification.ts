@@ -10,6 +10,7 @@ import type { Row } from '../../scripts/bench/bench.ts'
 import { machine } from '../compare/bank-machine.ts'
 import { repeatConcurrently } from '../support/callers.ts'
 import { row } from '../support/results.ts'
+import { sampleText } from '../support/sample-text.ts'
 
 /**
  * The load must be light. A snapshot writes one chunk between two batches of the log, so with large batches
@@ -52,7 +53,7 @@ export async function measureAmplification(
   })
 
   const keyCount = (stateMb * 1e6) / valueBytes
-  const value = 'x'.repeat(valueBytes)
+  const value = sampleText(valueBytes)
   const inFlight = Math.ceil(bytesInFlight / valueBytes)
   const overwrite = (passes: number) =>
     repeatConcurrently(passes * keyCount, inFlight, (index) =>

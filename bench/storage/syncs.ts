@@ -8,6 +8,7 @@ import { fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { median } from '../support/results.ts'
+import { sampleBytes } from '../support/sample-text.ts'
 
 const blockBytes = 4096
 const blockCount = 1024
@@ -19,7 +20,7 @@ fdatasyncSync(fd)
 
 /** Writes and syncs one block at a time, and returns the latency of each. */
 function measureSyncsUs(durationMs: number): number[] {
-  const block = Buffer.alloc(blockBytes, 1)
+  const block = sampleBytes(blockBytes)
   const latenciesUs: number[] = []
   const endMs = performance.now() + durationMs
 

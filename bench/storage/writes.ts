@@ -8,6 +8,7 @@ import { beginning, chainAfter } from '@quorate/core/ports'
 import { openStorage } from '@quorate/storage'
 import { measureCalls } from '../support/callers.ts'
 import { serveCommands } from '../support/line-program.ts'
+import { sampleBytes } from '../support/sample-text.ts'
 
 const storage = await openStorage({ path: process.argv[2] ?? '' })
 
@@ -29,7 +30,7 @@ const record: StorageRecord = {
   commit: 0,
 }
 
-const payload = Buffer.alloc(100, 1)
+const payload = sampleBytes(100)
 const retainedEntries = 10_000
 let logEnd: Position = beginning
 

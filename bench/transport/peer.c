@@ -236,6 +236,10 @@ int main(int argc, char **argv)
 	// poll would not see a command that is waiting in stdio's buffer.
 	setvbuf(stdin, NULL, _IONBF, 0);
 
+	for (size_t index = 0; index < sizeof message; index++) {
+		message[index] = (char)rand();
+	}
+
 	join_group(argv[1]);
 	puts("ready");
 	fflush(stdout);

@@ -9,6 +9,7 @@
 import { createInterface } from 'node:readline'
 import type { Delivery } from '@quorate/core/ports'
 import { cpgTransport } from '@quorate/cpg-transport'
+import { sampleBytes } from '../support/sample-text.ts'
 
 const groupSize = 3
 const sequenceBytes = 4
@@ -95,7 +96,7 @@ function fillWindow(message: Buffer, window: number): void {
 
 /** Responds with the number of messages sent, and the nanoseconds until the last of them came back. */
 function measureThroughput(size = 0, window = 0, durationMs = 0): Promise<string> {
-  const message = Buffer.alloc(size)
+  const message = Buffer.from(sampleBytes(size))
   const sentBefore = sentCount
   const startMs = performance.now()
 
@@ -120,7 +121,7 @@ function measureThroughput(size = 0, window = 0, durationMs = 0): Promise<string
 
 /** Sends one message at a time, and responds with the nanoseconds that each took to come back. */
 function measureRoundTrips(size = 0, durationMs = 0): Promise<string> {
-  const message = Buffer.alloc(size)
+  const message = Buffer.from(sampleBytes(size))
   const endMs = performance.now() + durationMs
   const samplesNs: number[] = []
 

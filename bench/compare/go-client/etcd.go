@@ -9,7 +9,6 @@ import (
 	"math/rand"
 	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -27,7 +26,7 @@ const (
 	spreadKeys  = 20000
 )
 
-var smallValue = strings.Repeat("x", 100)
+const smallValue = "RrndKwuojRMjOz/rdD7rJD/NUupiuBuCtQwnZG7Vdi/XXcTd2MDyAMsFAZ1ntZL2/IIcSUeatIZAKS6ss7fEvhQelmFvsTlXaSzH"
 
 const (
 	watchedKey = "watched"

@@ -2,6 +2,7 @@
 // arrays in the state, and the rows `table` use a table.
 
 import { EventEmitter, on } from 'node:events'
+import { sampleBytes } from '../../support/sample-text.ts'
 import type { Card } from '../board/service.ts'
 import {
   type Action,
@@ -13,7 +14,7 @@ import {
   type Setting,
 } from '../feature.ts'
 import type { Json } from '../interfaces/api.ts'
-import { sampleBytes, sampleName, sampleValue, times } from '../sample-data.ts'
+import { sampleName, sampleValue, times } from '../sample-data.ts'
 import type { Site } from '../sites.ts'
 import { changingCell, openingCell, type Watched, type Watcher } from '../watch-cells.ts'
 

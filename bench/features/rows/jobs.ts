@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import type { JobSpec } from '@quorate/client'
 import { repeatConcurrently } from '../../support/callers.ts'
+import { sampleText } from '../../support/sample-text.ts'
 import {
   action,
   cells,
@@ -19,7 +20,7 @@ import {
 } from '../feature.ts'
 import { countPages } from '../interfaces/api.ts'
 import { readAndClose } from '../interfaces/streams.ts'
-import { sampleName, sampleText, sampleValue, times } from '../sample-data.ts'
+import { sampleName, sampleValue, times } from '../sample-data.ts'
 import type { Site } from '../sites.ts'
 import { changingCell, type Watched } from '../watch-cells.ts'
 

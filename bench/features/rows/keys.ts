@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { decodeValue, type KeyValue } from '@quorate/client'
+import { sampleBytes, sampleText } from '../../support/sample-text.ts'
 import {
   action,
   cell,
@@ -20,7 +21,7 @@ import {
 import { countPages } from '../interfaces/api.ts'
 import { type KeyAndValue, prefixRange, toPut, toTransaction } from '../interfaces/grpc.ts'
 import { countAll } from '../interfaces/streams.ts'
-import { sampleBytes, sampleName, sampleText, sampleValue, times } from '../sample-data.ts'
+import { sampleName, sampleValue, times } from '../sample-data.ts'
 import type { EtcdSite, Site } from '../sites.ts'
 
 /** Number of keys among which the calls for a single key rotate. */

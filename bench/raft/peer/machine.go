@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/hashicorp/raft"
 )
@@ -15,7 +14,7 @@ import (
 // Keep the key and the value in sync with support/clients/loads.ts.
 const hotKey = "key"
 
-var smallValue = strings.Repeat("x", 100)
+const smallValue = "RrndKwuojRMjOz/rdD7rJD/NUupiuBuCtQwnZG7Vdi/XXcTd2MDyAMsFAZ1ntZL2/IIcSUeatIZAKS6ss7fEvhQelmFvsTlXaSzH"
 
 // A command consists of the key's length, the key and the value. The library leaves this encoding to the application,
 // and JSON would add a cost that is not the library's.

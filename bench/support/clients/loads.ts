@@ -4,12 +4,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { repeatConcurrently } from '../callers.ts'
 import { eventuallyTrue, timeoutMs } from '../eventually.ts'
+import { sampleText } from '../sample-text.ts'
 import type { StoreClient } from './client.ts'
 
 /** The single key that most loads write and read. */
 export const hotKey = 'key'
 
-export const smallValue: string = 'x'.repeat(100)
+export const smallValue: string = sampleText(100)
 
 /** Matches the first `rangeKeys` of the keys that `putKeys` writes. */
 export const rangePrefix = 'small000'
@@ -50,7 +51,7 @@ export async function putKeys(client: StoreClient, count: number): Promise<void>
 /** Writes `megabytes` of large values, followed by the marker that `untilUpToDate` waits for. */
 export async function fill(client: StoreClient, megabytes: number): Promise<void> {
   const count = Math.ceil((megabytes * 1e6) / largeValueBytes)
-  const value = 'x'.repeat(largeValueBytes)
+  const value = sampleText(largeValueBytes)
 
   await repeatConcurrently(count, largePutsInFlight, async (index) => {
     await client.put(`fill${count - 1 - index}`, value)

@@ -2,15 +2,17 @@
 
 import type { Replica } from '@quorate/core'
 import { type CallStats, measureCalls, repeatConcurrently } from '../callers.ts'
+import { sampleText } from '../sample-text.ts'
 import type { createMachine } from './machine.ts'
 
 export type BenchmarkReplica = Replica<ReturnType<typeof createMachine>>
 
 /** Brings an encoded `write` command to exactly 100 bytes. */
-export const payload: string = 'x'.repeat(87)
+export const payload: string = sampleText(87)
 
 const fillsInFlight = 4
 const ballastStringLength = 1024
+const ballastText = sampleText(ballastStringLength)
 const stringsPerMegabyte = 1024
 const seatsPerCommand = 1000
 
@@ -46,7 +48,7 @@ export async function addBallast(replica: BenchmarkReplica, megabytes: number): 
   await repeatConcurrently(megabytes, fillsInFlight, async (batch) => {
     const remaining = megabytes - 1 - batch
     const strings = Array.from({ length: stringsPerMegabyte }, (_, index) =>
-      `${remaining}.${index}.`.padEnd(ballastStringLength, 'x'),
+      `${remaining}.${index}.`.padEnd(ballastStringLength, ballastText),
     )
     await replica.submit.fill(strings)
   })
