@@ -75,9 +75,7 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
 export function* listTimers(replicated: ReplicatedState, prefix: string): Generator<PendingTimer, undefined> {
   const { timers, timeOfDayOffsetMs } = replicated
 
-  for (const timer of timers.inOrder(timeOfDayOffsetMs)) {
-    if (!timer.key.startsWith(prefix)) continue
-
+  for (const timer of timers.inOrder(timeOfDayOffsetMs, prefix)) {
     const dueMs = timers.timeOfDayOf(timer, timeOfDayOffsetMs)
     yield new PendingTimer(timer, dueMs, prefix)
   }

@@ -334,4 +334,56 @@ test('inOrder returns timers in firing order, whether they use cluster time or t
   assert.equal(keysInOrder().slice(-3), ['cluster 40', 'day 50', 'day 60'])
 })
 
+test("listing one part's timers again reads no timer of another part", () => {
+  let reads = 0
+  const scheduled = new Timers()
+  for (let atMs = 0; atMs < 100; atMs++) schedule(scheduled, `locks/${atMs}`, atMs)
+  const countReads = (timer: Timer): Timer =>
+    new Proxy(timer, {
+      get(target, field) {
+        reads += 1
+        return Reflect.get(target, field)
+      },
+    })
+  const timers = new Timers(scheduled.all().map(countReads), scheduled.scheduled)
+  schedule(timers, 'jobs/a', 200)
+  assert.equal(keys([...timers.inOrder(0, 'jobs/')]), ['jobs/a'])
+  schedule(timers, 'jobs/b', 150, true)
+
+  reads = 0
+  const listed = [...timers.inOrder(0, 'jobs/')]
+
+  assert.is(reads, 0)
+  assert.equal(keys(listed), ['jobs/b', 'jobs/a'])
+})
+
+test("a part's timers follow every change, rollback and copy", () => {
+  const choose = choiceFrom(1)
+  let timers = new Timers()
+
+  for (let step = 0; step < 1_000; step++) {
+    const key = `${choose(2) === 0 ? 'jobs' : 'locks'}/${choose(10)}`
+    const timer = timers.get(key)
+    const original = timers
+    const changes = [
+      () => schedule(timers, key, choose(20), choose(2) === 0),
+      () =>
+        timers.schedule({ key, atMs: 9, isTimeOfDay: false, ttlMs: 9, command, cron: null, isByUser: false }),
+      () => timer !== undefined && timers.replace(timer, { ...timer, postponedMs: step }),
+      () => timers.cancel(key),
+      () => timers.journal.finalize(),
+      () => timers.journal.rollback(),
+      () => {
+        timers = timers.copy()
+        original.cancel(key)
+      },
+    ]
+
+    changes[choose(changes.length)]?.()
+
+    const expected = [...timers.inOrder(5)].filter(({ key }) => key.startsWith('jobs/'))
+    assert.equal([...timers.inOrder(5, 'jobs/')], expected)
+  }
+})
+
 test.run()

@@ -73,6 +73,9 @@ export type CronTimer = Timer & { readonly cron: CronSchedule }
 
 type TimerQueue = BTree<Timer, undefined>
 
+/** Every timer is in exactly one queue: that of its clock, or that of the postponed timers. */
+type TimerQueues = Readonly<Record<'cluster' | 'timeOfDay' | 'lease' | 'postponed', TimerQueue>>
+
 export class Timers {
   readonly journal: Journal = new Journal()
 
@@ -84,13 +87,13 @@ export class Timers {
 
   readonly #byKey = new HashedMap(saveTimer)
 
-  /** Every timer is in exactly one queue: that of its clock, or that of the postponed timers. */
-  #queues = {
-    cluster: createQueue(compareDueTimes),
-    timeOfDay: createQueue(compareDueTimes),
-    lease: createQueue(compareDueTimes),
-    postponed: createQueue(comparePostponed),
-  }
+  #queues = createQueues()
+
+  /**
+   * Separate queues for the parts of a combined machine, so that listing one part's timers does not walk those
+   * of the others. A part gets them when it is first listed. They are local, and no entry reads them.
+   */
+  readonly #queuesByPrefix = new Map<string, TimerQueues>()
 
   #leasesByWatchStart = createQueue(compareWatchStarts)
 
@@ -131,16 +134,22 @@ export class Timers {
     return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
   }
 
-  /** Yields the postponed timers, then the others in firing order. Do not change timers while iterating. */
-  *inOrder(offsetMs: number): Generator<Timer, undefined> {
-    yield* this.#queues.postponed.keys()
-    yield* this.#byDueTime(offsetMs)
+  /**
+   * Yields the postponed timers, then the others in firing order. Do not change timers while iterating.
+   *
+   * @param prefix selects the timers of one part of a combined machine
+   */
+  *inOrder(offsetMs: number, prefix = ''): Generator<Timer, undefined> {
+    const queues = prefix === '' ? this.#queues : this.#ensureQueues(prefix)
+
+    yield* queues.postponed.keys()
+    yield* this.#byDueTime(queues, offsetMs)
   }
 
   /** Returns up to `limit` due timers in firing order, with postponed ones last. They stay scheduled. */
   due(nowMs: number, offsetMs: number, limit: number = Number.POSITIVE_INFINITY): readonly Timer[] {
     const due: Timer[] = []
-    for (const timer of this.#byDueTime(offsetMs)) {
+    for (const timer of this.#byDueTime(this.#queues, offsetMs)) {
       const clockMs = timer.isTimeOfDay ? nowMs + offsetMs : nowMs
       if (this.dueMsOf(timer) > clockMs || due.length === limit) break
       due.push(timer)
@@ -226,13 +235,8 @@ export class Timers {
     const copy = new Timers([], this.scheduled, this.stalledMs)
     copy.#byKey.copyFrom(this.#byKey)
 
-    const { cluster, timeOfDay, lease, postponed } = this.#queues
-    copy.#queues = {
-      cluster: cluster.clone(),
-      timeOfDay: timeOfDay.clone(),
-      lease: lease.clone(),
-      postponed: postponed.clone(),
-    }
+    copy.#queues = cloneQueues(this.#queues)
+    for (const [prefix, queues] of this.#queuesByPrefix) copy.#queuesByPrefix.set(prefix, cloneQueues(queues))
     copy.#leasesByWatchStart = this.#leasesByWatchStart.clone()
     for (const key of this.#cronSearchKeys) copy.#cronSearchKeys.add(key)
     for (const [rules, keys] of this.#cronKeysByRules) copy.#cronKeysByRules.set(rules, new Set(keys))
@@ -308,15 +312,26 @@ export class Timers {
     }
   }
 
+  #ensureQueues(prefix: string): TimerQueues {
+    const existing = this.#queuesByPrefix.get(prefix)
+    if (existing !== undefined) return existing
+
+    const queues = createQueues()
+    for (const timer of this.all()) {
+      if (timer.key.startsWith(prefix)) queueOf(queues, timer).set(timer, undefined)
+    }
+    this.#queuesByPrefix.set(prefix, queues)
+    return queues
+  }
+
   /** Merges the queues of the three clocks into firing order. */
-  *#byDueTime(offsetMs: number): Generator<Timer, undefined> {
+  *#byDueTime({ cluster, timeOfDay, lease }: TimerQueues, offsetMs: number): Generator<Timer, undefined> {
     const isBefore = (a: Timer, b: Timer): boolean => {
       const aMs = this.#clusterTimeOf(a, offsetMs)
       const bMs = this.#clusterTimeOf(b, offsetMs)
       return aMs === bMs ? a.sequence < b.sequence : aMs < bMs
     }
 
-    const { cluster, timeOfDay, lease } = this.#queues
     const ordinaryTimers = mergeSorted(cluster.keys(), timeOfDay.keys(), isBefore)
     yield* mergeSorted(ordinaryTimers, lease.keys(), isBefore)
   }
@@ -351,16 +366,15 @@ export class Timers {
 
   #setUnjournaled(key: string, timer: Timer | undefined): void {
     const previous = this.#byKey.get(key)
-    if (previous !== undefined) {
-      this.#queueOf(previous).delete(previous)
-      if (isLease(previous)) this.#leasesByWatchStart.delete(previous)
+    this.#byKey.put(key, timer)
+
+    requeue(this.#queues, previous, timer)
+    for (const [prefix, queues] of this.#queuesByPrefix) {
+      if (key.startsWith(prefix)) requeue(queues, previous, timer)
     }
 
-    this.#byKey.put(key, timer)
-    if (timer !== undefined) {
-      this.#queueOf(timer).set(timer, undefined)
-      if (isLease(timer)) this.#leasesByWatchStart.set(timer, undefined)
-    }
+    if (previous !== undefined && isLease(previous)) this.#leasesByWatchStart.delete(previous)
+    if (timer !== undefined && isLease(timer)) this.#leasesByWatchStart.set(timer, undefined)
 
     if (previous?.cron) this.#cronKeysOf(previous.cron)?.delete(key)
     if (timer?.cron) this.#cronKeysOf(timer.cron)?.add(key)
@@ -376,12 +390,6 @@ export class Timers {
     const keys = this.#cronKeysByRules.get(rules) ?? new Set()
     this.#cronKeysByRules.set(rules, keys)
     return keys
-  }
-
-  #queueOf(timer: Timer): TimerQueue {
-    if (timer.postponedMs !== null) return this.#queues.postponed
-    if (isLease(timer)) return this.#queues.lease
-    return timer.isTimeOfDay ? this.#queues.timeOfDay : this.#queues.cluster
   }
 }
 
@@ -410,6 +418,35 @@ function watchStartOf({ atMs, ttlMs }: Timer): number {
 
 function createQueue(compare: (a: Timer, b: Timer) => number): TimerQueue {
   return new BTree<Timer, undefined>(undefined, compare)
+}
+
+function createQueues(): TimerQueues {
+  return {
+    cluster: createQueue(compareDueTimes),
+    timeOfDay: createQueue(compareDueTimes),
+    lease: createQueue(compareDueTimes),
+    postponed: createQueue(comparePostponed),
+  }
+}
+
+function cloneQueues({ cluster, timeOfDay, lease, postponed }: TimerQueues): TimerQueues {
+  return {
+    cluster: cluster.clone(),
+    timeOfDay: timeOfDay.clone(),
+    lease: lease.clone(),
+    postponed: postponed.clone(),
+  }
+}
+
+function queueOf(queues: TimerQueues, timer: Timer): TimerQueue {
+  if (timer.postponedMs !== null) return queues.postponed
+  if (isLease(timer)) return queues.lease
+  return timer.isTimeOfDay ? queues.timeOfDay : queues.cluster
+}
+
+function requeue(queues: TimerQueues, previous: Timer | undefined, next: Timer | undefined): void {
+  if (previous !== undefined) queueOf(queues, previous).delete(previous)
+  if (next !== undefined) queueOf(queues, next).set(next, undefined)
 }
 
 function* mergeSorted(
