@@ -1,6 +1,7 @@
 import {
   chmodSync,
   chownSync,
+  linkSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -127,6 +128,38 @@ test('an update with changed paths looks at no other key or file', () => {
 
   equal([changed, [...askedPaths].sort()], [3, ['a', 'a/1', 'a/2', 'b']])
   is(mirror.update(values).changed, 1, 'only a full update repairs a/0')
+})
+
+test('a new value for an existing key does not rewrite the list of all files', () => {
+  const { root } = openMirror()
+  const mirror = new Mirror(root, 'app/')
+  const values = new Map(Object.entries({ a: 'x', b: 'x' }))
+  mirror.update(values)
+  mirror.settle()
+
+  // The manifest is replaced by renaming, which would separate it from this link.
+  const manifestPath = join(root, '.quorate/files.json')
+  linkSync(manifestPath, `${manifestPath}.link`)
+
+  mirror.update(values.set('a', 'y'), ['a'])
+  is(new Mirror(root, 'app/').isUnsettled, true)
+  mirror.settle()
+
+  is(new Mirror(root, 'app/').isUnsettled, false)
+  is(statSync(manifestPath).nlink, 2)
+})
+
+test('a folder that release 0.2.0 left unsettled stays so until it is settled', () => {
+  const { root } = openMirror()
+  const manifest = { prefix: 'app/', files: [], isUnsettled: true }
+  writeFileSync(join(root, '.quorate/files.json'), JSON.stringify(manifest))
+
+  is(new Mirror(root, 'app/').isUnsettled, true)
+  const restarted = new Mirror(root, 'app/')
+  is(restarted.isUnsettled, true)
+
+  restarted.settle()
+  is(new Mirror(root, 'app/').isUnsettled, false)
 })
 
 test('updates with changed paths give the same files, rejections and manifest as full updates', () => {

@@ -7,7 +7,8 @@
 // was running.
 //
 // A mirror is unsettled from the moment a file changes until the caller confirms, with `settle`, that it has
-// notified the files' reader. The manifest also records this, so that a crash cannot lose the notification.
+// notified the files' reader. A marker file next to the manifest records this, so that a crash cannot lose the
+// notification.
 
 import {
   closeSync,
@@ -37,7 +38,9 @@ type Value = string | Uint8Array
 interface Manifest {
   readonly prefix: string
   readonly files: readonly string[]
-  readonly isUnsettled: boolean
+
+  /** Release 0.2.0 wrote this field instead of the marker file. */
+  readonly isUnsettled?: boolean
 }
 
 export interface UpdateResult {
@@ -63,10 +66,12 @@ export class Mirror {
   readonly #stateFolder: string
   readonly #stagingFolder: string
   readonly #manifestPath: string
+  readonly #markerPath: string
   readonly #prefix: string
 
-  // The contents of the manifest.
+  /** The files in the manifest. */
   readonly #files: PathSet
+
   #isUnsettled: boolean
 
   /** The valid paths that have a key. */
@@ -84,11 +89,12 @@ export class Mirror {
     this.#stateFolder = join(root, stateFolderName)
     this.#stagingFolder = join(this.#stateFolder, 'new')
     this.#manifestPath = join(this.#stateFolder, 'files.json')
+    this.#markerPath = join(this.#stateFolder, 'unsettled')
 
     this.#ensureFolders()
     const manifest: Manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
-      : { prefix, files: [], isUnsettled: false }
+      : { prefix, files: [] }
 
     if (manifest.prefix !== prefix) {
       throw new CliError(
@@ -98,7 +104,11 @@ export class Mirror {
     }
 
     this.#files = new PathSet(manifest.files)
-    this.#isUnsettled = manifest.isUnsettled
+    if (manifest.isUnsettled) {
+      writeDurably(this.#markerPath, '')
+      this.#saveManifest()
+    }
+    this.#isUnsettled = existsSync(this.#markerPath)
   }
 
   /** True if files have changed since the last `settle`, perhaps in an earlier process. */
@@ -108,7 +118,7 @@ export class Mirror {
 
   settle(): void {
     this.#isUnsettled = false
-    this.#saveManifest()
+    rmSync(this.#markerPath, { force: true })
   }
 
   /**
@@ -173,10 +183,11 @@ export class Mirror {
   #commit(added: readonly string[], obsolete: ReadonlySet<string>, staged: StagedFiles): void {
     const changesFiles = obsolete.size > 0 || staged.size > 0
     if (changesFiles) this.#isUnsettled = true
+    if (this.#isUnsettled && !existsSync(this.#markerPath)) writeDurably(this.#markerPath, '')
 
     // List both the old and the new files first, so that a crash halfway through cannot orphan any of them.
     for (const path of added) this.#files.add(path)
-    if (changesFiles || added.length > 0 || !existsSync(this.#manifestPath)) this.#saveManifest()
+    if (added.length > 0 || !existsSync(this.#manifestPath)) this.#saveManifest()
 
     for (const path of obsolete) this.#files.delete(path)
     for (const path of obsolete) this.#remove(path)
@@ -293,11 +304,7 @@ export class Mirror {
   }
 
   #saveManifest(): void {
-    const manifest: Manifest = {
-      prefix: this.#prefix,
-      files: [...this.#files],
-      isUnsettled: this.#isUnsettled,
-    }
+    const manifest: Manifest = { prefix: this.#prefix, files: [...this.#files] }
 
     const temporaryPath = `${this.#manifestPath}.new`
     writeDurably(temporaryPath, JSON.stringify(manifest))
