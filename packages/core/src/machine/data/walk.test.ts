@@ -2,11 +2,12 @@ import { runInNewContext } from 'node:vm'
 import { current, isDraft } from 'immer'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { mix } from '../../digest.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { findImmer } from '../run/drafts.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
-import { depthMax } from './format.ts'
+import { depthMax, tag } from './format.ts'
 import { estimateBytes } from './size.ts'
 import { nested, randomValue, refused, values } from './values.test-support.ts'
 import { Walk } from './walk.ts'
@@ -97,6 +98,66 @@ test('all bit patterns of NaN have the same hash', () => {
 
 test('the hash is the same on every version of Node.js', () => {
   is(walk(values).hash, '553470150 1597402856')
+})
+
+/** Returns the words that the state format hashes for a string or a byte array. */
+function listWords(value: string | Uint8Array): number[] {
+  if (typeof value !== 'string') return listByteWords(tag.bytes, Buffer.from(value))
+
+  if (value.length <= 256) {
+    const padded = value.length % 2 === 0 ? value : `${value}\0`
+    const [, , ...words] = listByteWords(tag.string, Buffer.from(padded, 'utf16le'))
+    return [tag.string, value.length, ...words]
+  }
+
+  const latin1 = Buffer.from(value, 'latin1')
+  if (latin1.toString('latin1') === value) return listByteWords(tag.string, latin1)
+  return listByteWords(tag.utf16, Buffer.from(value, 'utf16le'))
+}
+
+function listByteWords(kind: number, bytes: Buffer): number[] {
+  const wordCount = Math.floor(bytes.length / 4)
+  const words = Array.from({ length: wordCount }, (_, index) => bytes.readInt32LE(4 * index))
+  return [kind, bytes.length, ...words, ...bytes.subarray(4 * wordCount)]
+}
+
+/** The plain definition of the hash, in the form that `walk` returns. */
+function hashWords(words: readonly number[]): string {
+  let low = 0x9e3779b9
+  let high = 0x85ebca6b
+
+  for (const word of words) {
+    low = Math.imul(low ^ word, 0x9e3779b1)
+    low ^= low >>> 15
+    high = Math.imul(high ^ word, 0x5f356495)
+    high ^= high >>> 13
+  }
+
+  const finalHigh = mix(high ^ low)
+  return `${finalHigh} ${mix((low + finalHigh) | 0)}`
+}
+
+test('strings and byte arrays of any length and content have the hash that the format defines', () => {
+  const choose = choiceFrom(174)
+  const randomString = (length: number, randomCode: () => number): string =>
+    String.fromCharCode(...Array.from({ length }, randomCode))
+
+  for (let length = 0; length <= 600; length++) {
+    const bytes = Uint8Array.from({ length: length + 3 }, () => choose(0x100))
+    const items = [
+      randomString(length, () => choose(0x80)),
+      randomString(length, () => choose(0x100)),
+      randomString(length, () => choose(0x1_0000)),
+      // Both lone and paired surrogates.
+      randomString(length, () => (choose(2) === 0 ? 0xd800 + choose(0x800) : choose(0x80))),
+      bytes.subarray(3),
+    ]
+
+    const expected = hashWords([tag.array, items.length, ...items.flatMap(listWords)])
+
+    is(walk(items).hash, expected, `length ${length}`)
+    is(walk(items, false).hash, expected, `length ${length}`)
+  }
 })
 
 test("a value that cannot be encoded is rejected with the encoder's message", () => {

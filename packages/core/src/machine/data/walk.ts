@@ -220,11 +220,18 @@ export class Walk {
     const { length } = value
     this.#hashTagged(kind, length)
 
+    // Local variables stay in registers, whereas fields would be read and written for each word.
+    let low = this.#low
+    let high = this.#high
     for (let index = 0; index < length; index += 2) {
       const first = value.charCodeAt(index)
       const second = index + 1 < length ? value.charCodeAt(index + 1) : 0
-      this.#hashWord(first | (second << 16))
+      const word = first | (second << 16)
+      low = updateLow(low, word)
+      high = updateHigh(high, word)
     }
+    this.#low = low
+    this.#high = high
   }
 
   /** Hashes whole little-endian words, and then the remaining bytes one by one. */
@@ -233,7 +240,17 @@ export class Walk {
     const wordsEnd = length & ~(wordBytes - 1)
 
     this.#hashTagged(kind, length)
-    for (let offset = 0; offset < wordsEnd; offset += wordBytes) this.#hashWord(view.getInt32(offset, true))
+
+    let low = this.#low
+    let high = this.#high
+    for (let offset = 0; offset < wordsEnd; offset += wordBytes) {
+      const word = view.getInt32(offset, true)
+      low = updateLow(low, word)
+      high = updateHigh(high, word)
+    }
+    this.#low = low
+    this.#high = high
+
     for (let offset = wordsEnd; offset < length; offset++) this.#hashWord(view.getUint8(offset))
   }
 
@@ -244,10 +261,8 @@ export class Walk {
 
   /** Each half is updated by a bijection, so values that differ in a single word differ in both halves. */
   #hashWord(word: number): void {
-    const low = Math.imul(this.#low ^ word, lowMultiplier)
-    const high = Math.imul(this.#high ^ word, highMultiplier)
-    this.#low = low ^ (low >>> 15)
-    this.#high = high ^ (high >>> 13)
+    this.#low = updateLow(this.#low, word)
+    this.#high = updateHigh(this.#high, word)
   }
 
   #throwUnserializable(): never {
@@ -258,6 +273,16 @@ export class Walk {
     // The encoder found nothing wrong, so it must have seen a different value.
     throw new QuorateError('Unserializable', 'The value changes while it is read: remove its getters')
   }
+}
+
+function updateLow(low: number, word: number): number {
+  const product = Math.imul(low ^ word, lowMultiplier)
+  return product ^ (product >>> 15)
+}
+
+function updateHigh(high: number, word: number): number {
+  const product = Math.imul(high ^ word, highMultiplier)
+  return product ^ (product >>> 13)
 }
 
 /** Hashes and measures values without copying them. */
