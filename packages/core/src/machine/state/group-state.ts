@@ -15,6 +15,7 @@ import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { describePath } from '../data/describe.ts'
 import { fingerprintOf } from '../data/fingerprint.ts'
+import type { LeafCache } from '../data/leaf-cache.ts'
 import { defaultMachineLimits, type MachineLimits } from '../define/limits.ts'
 import type { Machine } from '../define/machine.ts'
 import { findVersion, lowestVersion } from '../define/versions.ts'
@@ -128,6 +129,7 @@ export function snapshotEncoder(
   machine: Machine,
   state: GroupState,
   application: Pick<ReadableApplication, 'save'>,
+  cache?: LeafCache,
 ): ChunkEncoder {
   const collections = {
     keys: state.keys.save(),
@@ -135,7 +137,7 @@ export function snapshotEncoder(
     effects: state.effects.save(),
     sessions: state.sessions.all().map((session) => saveSession(session, { withMessages: true })),
   }
-  return createEncoder(machine, state, collections, application.save())
+  return createEncoder(machine, state, collections, application.save(), cache)
 }
 
 /**
@@ -165,6 +167,7 @@ function createEncoder(
   state: GroupState,
   collections: Collections,
   application: unknown,
+  cache?: LeafCache,
 ): ChunkEncoder {
   // `id` and `keys` stay among the other fields and are overwritten below, so they keep their positions.
   const { sessions, timers, effects, metadata, ...otherFields } = state
@@ -184,9 +187,10 @@ function createEncoder(
   const applicationIndex = snapshot.length - 1
 
   // Users know the application's part as `state`, and not by its position in the snapshot.
-  return new ChunkEncoder(snapshot, (path) =>
-    path[0] === applicationIndex ? `state${describePath(path.slice(1))}` : describePath(path),
-  )
+  const describe = (path: readonly unknown[]): string =>
+    path[0] === applicationIndex ? `state${describePath(path.slice(1))}` : describePath(path)
+
+  return new ChunkEncoder(snapshot, describe, cache)
 }
 
 /**

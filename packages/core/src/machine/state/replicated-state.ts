@@ -25,6 +25,7 @@ import { localZoneRules } from '../cron/zone-rules.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import type { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { encode } from '../data/encode.ts'
+import { LeafCache } from '../data/leaf-cache.ts'
 import type { Machine } from '../define/machine.ts'
 import type { ResetSetting } from '../define/settings/schema.ts'
 import { callInitial, findVersion } from '../define/versions.ts'
@@ -111,6 +112,7 @@ const none: readonly never[] = []
 export class ReplicatedState<State = unknown> {
   readonly #machine: Machine<State>
   readonly #history: HistoryLog | null
+  readonly #leafCache = new LeafCache()
   #application: ApplicationState
   #group: GroupState
 
@@ -327,7 +329,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns an encoder for a snapshot of the current state. Later entries do not affect its output. */
   captureSnapshot(): ChunkEncoder {
-    return snapshotEncoder(this.#machine, this.#readableGroup, this.#readableApplication)
+    return snapshotEncoder(this.#machine, this.#readableGroup, this.#readableApplication, this.#leafCache)
   }
 
   /** Replaces this state with a snapshot. If it throws, the state is unchanged. */

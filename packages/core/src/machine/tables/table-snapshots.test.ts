@@ -4,13 +4,15 @@ import { collectGarbage } from '@quorate/test-support/collect-garbage'
 import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { decode } from '../data/decode.ts'
 import { encode } from '../data/encode.ts'
 import { fingerprintOf } from '../data/fingerprint.ts'
+import { LeafCache } from '../data/leaf-cache.ts'
 import { PackedValue } from '../data/packed-value.ts'
-import { joined } from '../data/values.test-support.ts'
+import { joined, randomValue } from '../data/values.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import { commands, errorOf, startedState } from '../machine.test-support.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
@@ -144,29 +146,118 @@ test('the encoded form of a snapshot without tables has not changed', () => {
   }
 })
 
-test('a chunk reads only as much of a table as it needs', () => {
+/** Returns a table whose rows are encoded in 100 bytes each, and a function that counts the encoded rows. */
+function createCountedTable(rowCount: number) {
   let readCount = 0
+  const counted = Object.freeze({
+    get text(): string {
+      readCount += 1
+      return 'x'.repeat(83)
+    },
+  })
 
-  class Counted extends TableTree {
-    override *packedPairs(): ReturnType<TableTree['packedPairs']> {
-      for (const pair of super.packedPairs()) {
-        readCount += 1
-        yield pair
-      }
+  const table = new TableTree()
+  for (let index = 0; index < rowCount; index++) table.append(`k${1000 + index}`, counted)
+
+  const countReads = (action: () => unknown): number => {
+    readCount = 0
+    action()
+    return readCount
+  }
+  return { table, countReads }
+}
+
+const rowsPerLeafMax = 32
+
+const encodeCached = (table: TableTree, cache: LeafCache, chunkBytes = 1000): Uint8Array =>
+  joined(new ChunkEncoder(table.snapshot(), undefined, cache), () => chunkBytes)
+
+test('a chunk reads only as much of a table as it needs', () => {
+  const { table, countReads } = createCountedTable(8999)
+
+  for (const [cache, extraRowsMax] of [
+    [undefined, 1],
+    [new LeafCache(), rowsPerLeafMax],
+  ] as const) {
+    let encoder!: ChunkEncoder
+    let readCount = countReads(() => (encoder = new ChunkEncoder(table, undefined, cache)))
+    assert.is(readCount, 0)
+
+    readCount += countReads(() => encoder.next(1000))
+    assert.ok(readCount >= 9 && readCount <= 10 + extraRowsMax, String(readCount))
+
+    readCount += countReads(() => encoder.next(10_000))
+    assert.ok(readCount >= 109 && readCount <= 110 + extraRowsMax, String(readCount))
+  }
+})
+
+test('a snapshot encodes only the leaves that changed since the previous one', () => {
+  const { table, countReads } = createCountedTable(5000)
+  const cache = new LeafCache()
+  const countEncoded = () => countReads(() => encodeCached(table, cache))
+  assert.equal([countEncoded(), countEncoded(), countEncoded()], [5000, 0, 0])
+
+  table.set(copyRow('k3000+', 'new'), unlogged)
+
+  const encodedCount = countEncoded()
+  assert.ok(encodedCount > 0 && encodedCount <= 2 * rowsPerLeafMax, String(encodedCount))
+})
+
+test('a snapshot caches no more than half of the limit', () => {
+  const { table, countReads } = createCountedTable(5000)
+  const cache = new LeafCache(200_000)
+  encodeCached(table, cache)
+
+  for (let round = 0; round < 3; round++) {
+    const cachedCount = 5000 - countReads(() => encodeCached(table, cache))
+    assert.ok(cachedCount > 900 && cachedCount <= 1000 + rowsPerLeafMax, String(cachedCount))
+  }
+})
+
+test('the cache does not change the bytes of a snapshot, even if snapshots overlap', () => {
+  const choose = choiceFrom(7)
+  const cache = new LeafCache(40_000)
+  const table = new TableTree()
+  let finishPrevious = (): void => {}
+
+  for (let round = 0; round < 100; round++) {
+    // The table grows and then shrinks, so that its leaves split and merge.
+    const deletedPercent = round < 50 ? 20 : 90
+    for (let count = choose(60); count > 0; count--) {
+      const key = `k${choose(1000)}`
+      const value = choose(50) === 0 ? randomValue(choose, 2) : 'é'.repeat(choose(30))
+      if (choose(100) < deletedPercent) table.delete(key, unlogged)
+      else table.set(copyRow(key, value), unlogged)
+    }
+
+    const expected = encodeTable(table)
+    const encoder = new ChunkEncoder(table.snapshot(), undefined, cache)
+    const head = hex(encoder.next(1 + choose(expected.length - 1)).bytes)
+
+    finishPrevious()
+    finishPrevious = () => assert.is(head + hex(joined(encoder, () => 1 + choose(3000))), hex(expected))
+  }
+})
+
+test('a snapshot has the current content of dates and byte arrays, which cannot be frozen', () => {
+  const changes: [object, (mutable: never) => unknown][] = [
+    [new Date(1), (date: Date) => Date.prototype.setTime.call(date, 2)],
+    [new Uint8Array(3), (bytes: Uint8Array) => Reflect.set(bytes, 0, 1)],
+  ]
+
+  for (const [mutable, change] of changes) {
+    const original = internalsOf(new Table([['k', { mutable, text: 'x'.repeat(50) }]])).tree
+
+    for (const table of [original, decodeTable(encodeTable(original))]) {
+      const cache = new LeafCache()
+      const before = hex(encodeCached(table, cache))
+
+      change((table.get('k') as { mutable: never }).mutable)
+
+      assert.is.not(hex(encodeTable(table)), before)
+      assert.is(hex(encodeCached(table, cache)), hex(encodeTable(table)))
     }
   }
-
-  const table = new Counted()
-  // Each row is encoded in 100 bytes.
-  for (let index = 1000; index < 9999; index++) table.set(copyRow(`k${index}`, 'x'.repeat(91)), unlogged)
-  const encoder = new ChunkEncoder(table)
-  assert.is(readCount, 0)
-
-  encoder.next(1000)
-  assert.ok(readCount >= 9 && readCount <= 11, String(readCount))
-
-  encoder.next(10_000)
-  assert.ok(readCount >= 109 && readCount <= 111, String(readCount))
 })
 
 /** Returns a value of 100 to 800 bytes. Some of these values are longer than a chunk. */
