@@ -127,6 +127,16 @@ test('commands are copied, so that the message or file that contained them does 
   is(group.records[0]?.input, 'hello')
 })
 
+test('commands that fill their message are not copied', () => {
+  const group = new RecordingGroup(shop)
+  const body = commands([['write', 'x'.repeat(100_000)]])
+
+  group.apply(body)
+  body.commands.set(Buffer.from('y'), 1000)
+
+  ok(String(group.records[0]?.input).includes('y'))
+})
+
 test('fired timers and effect outcomes are recorded, but built-in commands are not', () => {
   const group = new RecordingGroup(shop)
 
