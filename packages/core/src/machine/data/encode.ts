@@ -41,13 +41,17 @@ export function encodeAsString(values: readonly unknown[]): string {
   }
 }
 
-/** Like `encodeAll`, but objects that differ only in the order of their keys get the same bytes. */
+/**
+ * Like `encodeAll`, but objects that differ only in the order of their keys get the same bytes. The result is
+ * meant to be hashed immediately, and is overwritten by the next call of any function in this file.
+ */
 export function encodeCanonical(values: readonly unknown[]): Uint8Array {
   sortsKeys = true
   try {
-    return encodeAll(values)
+    return writeAll(values, 0).toView()
   } finally {
     sortsKeys = false
+    sharedWriter.release()
   }
 }
 
