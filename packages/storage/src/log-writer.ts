@@ -23,6 +23,9 @@ import { bytesOnDisk, encodeSectors } from './sectors.ts'
  */
 export const segmentBytes: number = 4 * 1024 * 1024
 
+/** The content of a new segment. It is never modified, so the kernel does not back it with memory. */
+const emptySegment = Buffer.alloc(segmentBytes)
+
 interface OpenSegment {
   readonly number: number
   readonly file: FileHandle
@@ -251,7 +254,7 @@ async function createSegment(folder: string, space: DiskSpace, number: number): 
 
 async function writeZeros(path: string): Promise<void> {
   await using file = await open(path, 'w', privateFileMode)
-  await file.writeFile(Buffer.alloc(segmentBytes))
+  await file.writeFile(emptySegment)
   await file.sync()
 }
 
