@@ -170,12 +170,6 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
     devDependencies:
-      '@arethetypeswrong/cli':
-        specifier: 0.18.6
-        version: 0.18.6
-      '@biomejs/biome':
-        specifier: 2.6.13
-        version: 2.6.13
       '@codemirror/commands':
         specifier: 6.11.2
         version: 6.11.2
@@ -194,9 +188,6 @@ importers:
       '@codemirror/view':
         specifier: 6.45.0
         version: 6.45.0
-      '@grpc/grpc-js':
-        specifier: 1.14.7
-        version: 1.14.7
       '@hono/node-server':
         specifier: 2.2.0
         version: 2.2.0(hono@5.0.10)
@@ -212,84 +203,36 @@ importers:
       '@types/node':
         specifier: 26.6.13
         version: 26.6.13
-      '@types/react':
-        specifier: 19.3.5
-        version: 19.3.5
-      '@types/react-dom':
-        specifier: 19.3.0
-        version: 19.3.0(@types/react@19.3.5)
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      '@vue/reactivity':
-        specifier: 3.5.49
-        version: 3.5.49
       anser:
         specifier: 2.4.0
         version: 2.4.0
-      c8:
-        specifier: 12.0.0
-        version: 12.0.0
-      cockatiel:
-        specifier: 3.2.1
-        version: 3.2.1
       cronstrue:
         specifier: 3.72.0
         version: 3.72.0
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
-      etcd3:
-        specifier: 1.1.2
-        version: 1.1.2
       hono:
         specifier: 5.0.10
         version: 5.0.10
       jose:
         specifier: 6.3.3
         version: 6.3.3
-      knip:
-        specifier: 6.63.0
-        version: 6.63.0
-      openapi-typescript:
-        specifier: 7.13.0
-        version: 7.13.0
-      playwright-core:
-        specifier: 1.66.1
-        version: 1.66.1
       preact:
         specifier: 11.3.1
         version: 11.3.1
-      publint:
-        specifier: 0.3.25
-        version: 0.3.25
-      react:
-        specifier: 19.3.1
-        version: 19.3.1
-      react-dom:
-        specifier: 19.3.1
-        version: 19.3.1(react@19.3.1)
       typescript:
         specifier: 7.1.2
         version: 7.1.2
       uplot:
         specifier: 1.6.32
         version: 1.6.32
-      uvu:
-        specifier: 0.5.6
-        version: 0.5.6
-      vega:
-        specifier: 6.5.1
-        version: 6.5.1
-      vega-lite:
-        specifier: 6.6.0
-        version: 6.6.0(vega@6.5.1)
       vite:
         specifier: 8.4.6
         version: 8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1)
-      vitest:
-        specifier: 5.1.2
-        version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1))
       zod:
         specifier: 4.7.4
         version: 4.7.4
@@ -420,6 +363,66 @@ importers:
         version: link:../../services/server
 
   packages/util: {}
+
+  scripts/tools:
+    devDependencies:
+      '@arethetypeswrong/cli':
+        specifier: 0.18.6
+        version: 0.18.6
+      '@biomejs/biome':
+        specifier: 2.6.13
+        version: 2.6.13
+      '@grpc/grpc-js':
+        specifier: 1.14.7
+        version: 1.14.7
+      '@types/react':
+        specifier: 19.3.5
+        version: 19.3.5
+      '@types/react-dom':
+        specifier: 19.3.0
+        version: 19.3.0(@types/react@19.3.5)
+      '@vue/reactivity':
+        specifier: 3.5.49
+        version: 3.5.49
+      c8:
+        specifier: 12.0.0
+        version: 12.0.0
+      cockatiel:
+        specifier: 3.2.1
+        version: 3.2.1
+      etcd3:
+        specifier: 1.1.2
+        version: 1.1.2
+      knip:
+        specifier: 6.63.0
+        version: 6.63.0
+      openapi-typescript:
+        specifier: 7.13.0
+        version: 7.13.0
+      playwright-core:
+        specifier: 1.66.1
+        version: 1.66.1
+      publint:
+        specifier: 0.3.25
+        version: 0.3.25
+      react:
+        specifier: 19.3.1
+        version: 19.3.1
+      react-dom:
+        specifier: 19.3.1
+        version: 19.3.1(react@19.3.1)
+      uvu:
+        specifier: 0.5.6
+        version: 0.5.6
+      vega:
+        specifier: 6.5.1
+        version: 6.5.1
+      vega-lite:
+        specifier: 6.6.0
+        version: 6.6.0(vega@6.5.1)
+      vitest:
+        specifier: 5.1.2
+        version: 5.1.2(@opentelemetry/api@1.10.0)(@types/node@26.6.13)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(tsx@4.23.18)(yaml@2.9.1))
 
   services/client:
     dependencies:
@@ -3013,9 +3016,6 @@ packages:
   vega-event-selector@5.0.0:
     resolution: {integrity: sha512-fctFgpQ1J63SQMpAhfVO2KXH2CSEwwiDmcpR6febFWfZW4HQ0fTbxVBDTyfHZoYAicLpCU6cMAZoK6nHEp40rA==}
 
-  vega-expression@6.2.7:
-    resolution: {integrity: sha512-ynIbIuHxmS/wUvalWNLqRl823E5X9A3r5CkErhAuSxeiwBP9+CR1TPwbv30W/2uBnn9byZ7LCqFQttsC/isRbw==}
-
   vega-expression@6.2.8:
     resolution: {integrity: sha512-eVkHQFigI+VY/CNSz00Lejs7hODnPcA4LU6mhHrDBb3qWlZGjOicdNCDE+5waylgA2Xzqy9lLr26W5ou9Cv5bA==}
 
@@ -5300,11 +5300,6 @@ snapshots:
 
   vega-event-selector@5.0.0: {}
 
-  vega-expression@6.2.7:
-    dependencies:
-      '@types/estree': 1.0.11
-      vega-util: 2.2.1
-
   vega-expression@6.2.8:
     dependencies:
       '@types/estree': 1.0.11
@@ -5371,7 +5366,7 @@ snapshots:
       tslib: 2.8.1
       vega: 6.5.1
       vega-event-selector: 4.0.0
-      vega-expression: 6.2.7
+      vega-expression: 6.2.8
       vega-util: 2.2.1
       yargs: 18.2.1
 

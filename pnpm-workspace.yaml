@@ -1,7 +1,30 @@
 packages:
   - packages/*
   - services/*
+  - scripts/tools
   - test/support
+
+# The dependencies of scripts/tools. Tests in every folder use them, so they appear in the root's node_modules.
+publicHoistPattern:
+  - "@arethetypeswrong/cli"
+  - "@biomejs/biome"
+  - "@grpc/grpc-js"
+  - "@types/react"
+  - "@types/react-dom"
+  - "@vue/reactivity"
+  - c8
+  - cockatiel
+  - etcd3
+  - knip
+  - openapi-typescript
+  - playwright-core
+  - publint
+  - react
+  - react-dom
+  - uvu
+  - vega
+  - vega-lite
+  - vitest
 
 # These packages work without their build scripts: the native parts are prebuilt, and protobufjs has none.
 allowBuilds:

@@ -1,5 +1,8 @@
 // Installs the dependencies if they are missing, or older than the lockfile or a manifest. This is the first
 // thing to run in a fresh clone, so it may rely on nothing but Node.js and npm.
+//
+// A *light* installation has what it takes to build and run the packages. A *full* one adds the dependencies of
+// scripts/tools, which are more than half of the size. Both come from the same lockfile.
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -11,6 +14,7 @@ import {
   rmSync,
   statSync,
   utimesSync,
+  writeFileSync,
 } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -19,8 +23,16 @@ import { writePrivateImmer } from './private-immer.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
-/** pnpm writes this file, and its modification time tells us when the last installation started. */
-const installMarker = 'node_modules/.modules.yaml'
+/** The modification time of `marker` is the start of the last successful installation of its kind. */
+const installations = {
+  light: {
+    marker: 'node_modules/.installed-light',
+    // pnpm's policy check downloads the metadata of the whole lockfile, so we leave it to full installations,
+    // such as CI's. The lockfile's checksums are always verified.
+    options: ['--filter=!@quorate/tools', '--trust-lockfile'],
+  },
+  full: { marker: 'node_modules/.installed-full', options: [] },
+}
 
 /** Returns whether npm has filled node_modules, as it does before it packs a git URL. */
 export const isInstalledByNpm = () => existsSync(join(root, 'node_modules/.package-lock.json'))
@@ -49,7 +61,7 @@ function removeDeletedPackages() {
 }
 
 function inputsModifiedMs() {
-  const packages = packageFolders().map((folder) => `${folder}/package.json`)
+  const packages = [...packageFolders(), 'scripts/tools'].map((folder) => `${folder}/package.json`)
   const inputs = ['pnpm-lock.yaml', 'pnpm-workspace.yaml', 'package.json', ...packages]
   return Math.max(...inputs.map(modifiedMs))
 }
@@ -100,21 +112,25 @@ function explainFailure(command, { stdout, stderr, status, error, signal }) {
   console.error(`  ${pnpmCommand('install', '--no-frozen-lockfile').join(' ')}`)
 }
 
-/** Installs the dependencies from the lockfile, unless they are up to date. */
-export function bootstrap() {
+/** Installs the dependencies from the lockfile, unless they are up to date. A full installation stays full. */
+export function bootstrap({ light = false } = {}) {
   requireNode()
   removeDeletedPackages()
 
   // After `npm install` in a clone, node_modules has other versions than the lockfile, in another layout.
   if (isInstalledByNpm()) rmSync(join(root, 'node_modules'), { recursive: true })
-  if (modifiedMs(installMarker) <= inputsModifiedMs()) install()
+
+  const hasTools = existsSync(join(root, 'node_modules/.bin/biome'))
+  const installation = light && !hasTools ? installations.light : installations.full
+  if (modifiedMs(installation.marker) <= inputsModifiedMs()) install(installation)
+
   writePrivateImmer()
 }
 
-function install() {
+function install({ marker, options }) {
   console.error('Installing the dependencies with pnpm. The first time, this can take some minutes ...')
   const startedAt = new Date()
-  const command = pnpmCommand('install', '--frozen-lockfile', '--reporter=append-only')
+  const command = pnpmCommand('install', '--frozen-lockfile', '--reporter=append-only', ...options)
   const [executable, ...args] = withInstallLock(command)
   const result = spawnSync(executable, args, {
     cwd: root,
@@ -127,7 +143,7 @@ function install() {
     process.exit(1)
   }
 
-  // pnpm leaves the marker alone if it had nothing to do, which would make the next run install again. We use
-  // the start time, because a manifest that changed during the installation may not have been picked up.
-  utimesSync(join(root, installMarker), startedAt, startedAt)
+  // We use the start time, because a manifest that changed during the installation may not have been picked up.
+  writeFileSync(join(root, marker), '')
+  utimesSync(join(root, marker), startedAt, startedAt)
 }

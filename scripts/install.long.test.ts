@@ -1,8 +1,8 @@
 // Installs the whole repository into an empty project, from a git URL and from the tarball of `npm pack`, and runs
-// the README's programs there.
+// the README's programs there. It also checks what the npm scripts install into a fresh clone.
 
 import { spawn } from 'node:child_process'
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterTest } from '@quorate/test-support/cluster-test'
 import { readReadmePrograms } from '@quorate/test-support/readme-programs'
@@ -73,7 +73,7 @@ async function checkTypes(project: string): Promise<void> {
 }
 
 async function checkPrograms(project: string): Promise<void> {
-  is(await run('npx', ['tsx', 'main.ts'], project), '1\n2\n2\n')
+  is(await run(process.execPath, ['main.ts'], project), '1\n2\n2\n')
   match(await run('npx', ['quorate', '--version'], project), version)
   for (const command of ['quorate-build', 'quorate-cluster', 'quorate-simulate']) {
     match(await run('npx', [command, '--help'], project), `Usage: ${command}`)
@@ -89,7 +89,7 @@ async function checkCluster(project: string): Promise<void> {
     'quorate-cluster',
     '--folder',
     temporaryFolder('nodes'),
-    'tsx',
+    'node',
     'replica.ts',
   )
 
@@ -137,6 +137,24 @@ for (const [name, prepareSource] of Object.entries(sources)) {
     await checkPrograms(await reinstallElsewhere(project))
   })
 }
+
+test('a command for users installs no tools, another command adds them, and they stay', async () => {
+  const clone = temporaryFolder('clone')
+  await run('git', ['clone', '--quiet', repository, clone])
+  const runExample = () => run('npm', ['run', '--silent', 'example', '--', 'sum'], clone)
+  const hasTools = () => existsSync(join(clone, 'node_modules/uvu'))
+
+  is(await runExample(), '1\n2\n2\n')
+  is(hasTools(), false)
+
+  await run('npm', ['test', '--', 'examples/sum'], clone)
+  is(hasTools(), true)
+
+  // As after `git pull`, a newer lockfile makes the next command install again.
+  utimesSync(join(clone, 'pnpm-lock.yaml'), new Date(), new Date())
+  await runExample()
+  is(hasTools(), true)
+})
 
 test('npx runs quorate from the git URL', async () => {
   match(await run('npx', ['--prefer-offline', '--yes', gitUrl, '--version'], createProject()), version)

@@ -27,7 +27,8 @@ import { hangLimitMs, waitUntil } from '../test/support/wait-until.ts'
 const parent = temporaryFolder('own-project')
 const folder = join(parent, 'tickets')
 const workspace = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-const vitestVersion = workspace.devDependencies.vitest
+const tools = JSON.parse(readFileSync(join(root, 'scripts/tools/package.json'), 'utf8'))
+const vitestVersion = tools.devDependencies.vitest
 const shell = (commands: string, cwd = folder) => run('sh', ['-ec', commands], cwd)
 const create = (name: string) => outcomeOf('npm', ['--prefix', root, 'run', 'create', '--', name], parent)
 

@@ -58,7 +58,7 @@ if (isInstalledByNpm()) {
   for (const folder of packageFolders()) linkOriginal(folder)
   writePrivateImmer()
 } else {
-  bootstrap()
+  bootstrap({ light: true })
 }
 
 // npm ignores our lockfile, and a newer version of somebody's types must not break the installation.

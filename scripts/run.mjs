@@ -34,6 +34,9 @@ const tools = {
   build: [['tsc', '-b', 'tsconfig.build.json'], buildPage],
 }
 
+/** These commands are for users, and need none of the dependencies of scripts/tools. */
+const lightCommands = ['start', 'create', 'embed', 'example', 'build', 'pack']
+
 const [name, ...userArgs] = process.argv.slice(2)
 const names = Object.keys({ ...scripts, ...tools })
 if (!names.includes(name)) {
@@ -82,7 +85,9 @@ function prepare() {
   return ['test', 'check', 'coverage'].includes(name) ? testArguments : fromSources
 }
 
-bootstrap()
+// The page of this example needs React.
+const isSeatsExample = name === 'example' && process.argv[3] === 'seats'
+bootstrap({ light: lightCommands.includes(name) && !isSeatsExample })
 
 if (name in tools) {
   runTools(tools[name], userArgs)

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { root } from './workspace.ts'
 
-/** Returns the path of a binary that the root's devDependencies install. */
+/** Returns the path of a binary from the devDependencies of the root or of scripts/tools. */
 export function tool(name: string): string {
   return join(root, 'node_modules/.bin', name)
 }

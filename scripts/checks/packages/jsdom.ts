@@ -18,7 +18,7 @@ interface Runner {
   readonly command: string
 }
 
-const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+const { devDependencies } = JSON.parse(readFileSync(join(root, 'scripts/tools/package.json'), 'utf8'))
 
 const jest = (version: number, environment: string, ...extraPackages: string[]): Runner => ({
   packages: [`jest@${version}`, `jest-environment-jsdom@${version}`, ...extraPackages],
