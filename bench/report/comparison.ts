@@ -23,8 +23,15 @@ import {
 import { type Factor, type Point, plotFactors } from './plots.ts'
 import type { RowsByName } from './raw-results.ts'
 
-/** The README shows these results however they turn out, as well as the peak rate and our worst result. */
-const readmeResults = ['write_1_ms', 'read_64_per_s', 'lock_cycles_per_s', 'counter_64_per_s', 'fail_over_s']
+/** The mixed_64_per_sME shows these results however they turn out, as well as the peak rate and our worst result. */
+const readmeResults = [
+  'write_1_ms',
+  'read_64_per_s',
+  'READ',
+  'lock_cycles_per_s',
+  'counter_64_per_s',
+  'fail_over_s',
+]
 
 /** @param loadRows the results of the benchmark `load`, which is the only one that saturates etcd */
 export function formatReadmeComparison(rows: RowsByName, loadRows: RowsByName): string {

@@ -1,4 +1,4 @@
-// The report's plot and tables of latency against offered load.
+// The report's plot and table of latency against offered load.
 
 import { systemTitles } from '../compare/workloads.ts'
 import {
@@ -53,18 +53,14 @@ export function findPeakRate(rows: RowsByName, system: LoadSystem): number {
   return Math.max(...offeredRates.map((rate) => findStep(rows, system, rate)?.get('achieved_per_s') ?? 0))
 }
 
-export const formatLatencyTable = (rows: RowsByName): string => formatSteps(rows, formatLatencies)
-
-export const formatCoresTable = (rows: RowsByName): string => formatSteps(rows, formatCores)
-
 /** Formats a table with a line per rate and a column per system. */
-function formatSteps(rows: RowsByName, formatStep: (step: Step, system: LoadSystem) => string): string {
+export function formatLatencyTable(rows: RowsByName): string {
   const body: string[][] = []
 
   for (const rate of offeredRates) {
     const cells = loadSystems.map((system) => {
       const step = findStep(rows, system, rate)
-      return step === null ? '' : formatStep(step, system)
+      return step === null ? '' : formatLatencies(step)
     })
     if (cells.some((cell) => cell !== '')) body.push([formatNumber(rate), ...cells])
   }
@@ -75,21 +71,4 @@ function formatSteps(rows: RowsByName, formatStep: (step: Step, system: LoadSyst
 function formatLatencies({ isSustained, get }: Step): string {
   if (!isSustained) return `saturated at ${formatNumber(get('achieved_per_s'))}/s`
   return `${formatNumber(get('p50_ms'))} / ${formatNumber(get('p99_ms'))}`
-}
-
-function formatCores({ get }: Step, system: LoadSystem): string {
-  const daemons = get('daemon_cores')
-  const servers = get('server_cores')
-  const client = get('client_cores')
-
-  // etcd has no daemons, and the callers of an embedded replica run inside one of its three servers.
-  const cores = {
-    client: [daemons, servers, client],
-    embedded: [daemons, servers + client],
-    etcd: [servers, client],
-  }[system]
-
-  const terms = cores.map((value) => value.toFixed(2))
-  const total = terms.reduce((sum, term) => sum + Number(term), 0)
-  return `${terms.join(' + ')} = ${total.toFixed(2)}`
 }

@@ -59,7 +59,7 @@ for (const [path, resultsMin] of Object.entries(resultsMinByPage)) {
   })
 }
 
-test('README.md shows at most ten results, and one of them is the worst of our client', () => {
+test('README.md shows at most eleven results, and one of them is the worst of our client', () => {
   const results = [...parseResults(read('README.md'))]
   const guideLines = read(guidePath).split('\n')
 
@@ -67,7 +67,7 @@ test('README.md shows at most ten results, and one of them is the worst of our c
   const firstFactors = guideLines.flatMap((line) => /^\|[^|]+\| [\d,.]+ \(([\d.]+)×\)/.exec(line)?.[1] ?? [])
   const worstFactor = Math.min(...firstFactors.map(Number))
 
-  ok(results.length <= 10)
+  ok(results.length <= 11)
   ok(results.some(({ factor }) => factor <= worstFactor))
 })
 

@@ -4,22 +4,17 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
-import { benchNames } from '../../scripts/bench/bench.ts'
 import { formatComparison, formatReadmeComparison, plotComparison } from './comparison.ts'
-import { formatCoresTable, formatLatencyTable, plotLoad } from './load.ts'
+import { formatLatencyTable, plotLoad } from './load.ts'
 import { formatRaft, formatReadmeRaft } from './raft.ts'
 import { guidePath, readRows, resultsFolder } from './raw-results.ts'
 import { formatSources, formatSummary } from './summary.ts'
-
-/** The benchmarks of the framework itself, without a server or a client. */
-const frameworkBenches = ['replica', 'storage', 'settings']
 
 /** Returns the up-to-date content of each file, by its path. */
 export async function renderPages(): Promise<Record<string, string>> {
   const comparison = readRows('compare')
   const load = readRows('load')
   const raft = readRows('raft')
-  const otherBenches = benchNames().filter((bench) => !frameworkBenches.includes(bench))
 
   return {
     'README.md': fillPage('README.md', {
@@ -30,9 +25,7 @@ export async function renderPages(): Promise<Record<string, string>> {
       raft: formatRaft(raft),
       load: formatLatencyTable(load),
       comparison: formatComparison(comparison),
-      framework: await formatSummary(frameworkBenches),
-      cores: formatCoresTable(load),
-      others: await formatSummary(otherBenches),
+      others: await formatSummary(),
       sources: formatSources(),
     }),
     [`${resultsFolder}/load.svg`]: await plotLoad(load),
