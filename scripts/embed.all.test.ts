@@ -2,6 +2,7 @@
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readReadmePrograms } from '@quorate/test-support/readme-programs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { outcomeOf, run } from '@quorate/test-support/tools'
 import { root } from '@quorate/test-support/workspace'
@@ -50,18 +51,12 @@ await replica.close()
 await storage.close()
 `
 
-const project = temporaryFolder('embed')
+const project = join(temporaryFolder('embed'), 'app')
 
 test('npm run embed installs a working replica without the server or zod', async () => {
   match(readFileSync(join(root, 'docs/start/install.md'), 'utf8'), '`npm run embed -- ../app`')
 
-  const embed = ['run', 'embed', '--', project]
-
-  // The first attempt fails in the empty folder, and prints the command that prepares it.
-  const { errors } = await outcomeOf('npm', embed)
-  const [, advice = 'false'] = /Run this there: (.*)/.exec(errors) ?? []
-  await run('sh', ['-c', advice], project)
-  await run('npm', embed)
+  await run('npm', ['run', 'embed', '--', project])
 
   const modules = join(project, 'node_modules')
   equal(readdirSync(join(modules, '@quorate')), [
@@ -102,6 +97,16 @@ test('the project can test and simulate its machine, and the first screen of a f
     match(screen, /RangeError: a bug\n.*sum\.test\.ts:8:/)
     match(screen, /node \d +add\(7\) throws/)
   }
+})
+
+test("the README's programs run there with plain node", async () => {
+  const readme = readFileSync(join(root, 'README.md'), 'utf8')
+  for (const [name, text] of readReadmePrograms(readme)) writeFileSync(join(project, name), text)
+
+  match(readme, 'npm install zod')
+  await run('npm', ['install', 'zod'], project)
+
+  is(await run(process.execPath, ['main.ts'], project), '1\n2\n2\n')
 })
 
 test('the machines of the three main examples pass their tests in the project', async () => {

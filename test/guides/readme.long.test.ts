@@ -80,7 +80,7 @@ function startReplica(node: ClusterNode) {
   writeFileSync(join(cwd, 'sum.ts'), readFile('sum.ts'))
   writeFileSync(join(cwd, 'replica.ts'), readFile('replica.ts').replace(/^for /m, `${probe}$&`))
 
-  const child = node.spawn(process.execPath, ['--import', 'tsx', 'replica.ts'], { cwd, env })
+  const child = node.spawn(process.execPath, ['replica.ts'], { cwd, env })
   child.stderr.pipe(process.stderr, { end: false })
 
   const lines: string[] = []
