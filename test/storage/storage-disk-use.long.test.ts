@@ -1,5 +1,5 @@
 // The disk space that a replica uses under constant load, over many snapshots. The limit is computed as
-// docs/operate/backups.md, "Disk use", describes it.
+// docs/reference/data-directory.md, "Disk use", describes it.
 
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -88,7 +88,7 @@ interface Retained {
 }
 
 /**
- * Returns the limit from docs/operate/backups.md. The overhead of entries is negligible, because each has
+ * Returns the limit from docs/reference/data-directory.md. The overhead of entries is negligible, because each has
  * several commands.
  */
 function boundBytes({ retentions = 1, archives = 0 }: Retained): number {

@@ -296,7 +296,7 @@ export async function countProcesses(...words: string[]): Promise<number> {
 /** Runs the commands that set up a host to replace a dead one. */
 export async function replace(id: number): Promise<void> {
   await boot(id)
-  const [onOld, onNew] = caseOf('replace').map(({ text }) => text)
+  const [onOld, onNew] = caseOf('add').map(({ text }) => text)
   await host(id).run(pasteToken(`${onNew}`, await host(1).run(`${onOld}`)))
 }
 

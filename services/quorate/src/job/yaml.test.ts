@@ -4,15 +4,16 @@ import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { type FileJob, formatJobFile, parseJobFile } from './yaml.ts'
 
-const documentation = readFileSync(new URL('../../../../docs/services/jobs.md', import.meta.url), 'utf8')
+const guide = readFileSync(new URL('../../../../docs/services/jobs.md', import.meta.url), 'utf8')
+const reference = readFileSync(new URL('../../../../docs/reference/jobs.md', import.meta.url), 'utf8')
 
 test('the documentation shows a valid file', () => {
-  const [, file = ''] = /^```yaml\n(.*?)^```/ms.exec(documentation) ?? []
+  const [, file = ''] = /^```yaml\n(.*?)^```/ms.exec(guide) ?? []
   is(Object.keys(parseJobFile(file, 'jobs.yaml')).length, 4)
 })
 
 test('the documentation describes all fields of a job', () => {
-  const cells = [...documentation.matchAll(/^\| (`.*?`) \|/gm)].map(([, cell = '']) => cell)
+  const cells = [...reference.matchAll(/^\| (`.*?`) \|/gm)].map(([, cell = '']) => cell)
   const described = cells.flatMap((cell) => [...cell.matchAll(/`(\w+)`/g)].map(([, field]) => field))
 
   equal(
