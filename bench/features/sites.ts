@@ -35,7 +35,11 @@ export interface EtcdSite {
 /** A node of a service, with the clients that every service has. */
 interface Node {
   readonly server: Server
-  readonly access: { readonly urls: readonly string[]; readonly token: string }
+  readonly access: {
+    readonly urls: readonly string[]
+    readonly token: string
+    readonly responseTimeoutMs: number
+  }
   readonly http: HttpApi
   readonly cli: Cli
 }
@@ -51,6 +55,9 @@ export interface Site extends EtcdSite, Node {
   readonly board: Node & { readonly client: Connection<typeof boardService> }
   readonly embedded: Replica<typeof machine>
 }
+
+/** On a busy host, a node can take several seconds to respond while it is being filled. */
+const responseTimeoutMs = 60_000
 
 export async function startSite({ programs, daemonPid, folder }: SiteOptions, scale: number): Promise<Site> {
   const port = 8000 + scale
@@ -70,7 +77,7 @@ export async function startSite({ programs, daemonPid, folder }: SiteOptions, sc
     store: new StoreClient(access),
     locks: new LockClient(access),
     jobs: new JobClient(access),
-    board: { ...board, client: connect(board.access.urls, { token: board.access.token }) },
+    board: { ...board, client: connect(board.access.urls, { token: board.access.token, responseTimeoutMs }) },
     embedded,
     readServerCpuUs: () =>
       quorate.server.readCpuUs() + board.server.readCpuUs() + readThreadsCpuUs(daemonPid),
@@ -97,7 +104,7 @@ async function startNode(
 
   return {
     server,
-    access: { urls: [url], token },
+    access: { urls: [url], token, responseTimeoutMs },
     http: new HttpApi(port, token),
     cli: new Cli(program, { QUORATE_URL: url, QUORATE_TOKEN: token }),
   }
