@@ -79,6 +79,28 @@ test('a compaction drops large values over several log entries', () => {
   equal(remaining, [13, 5, 1])
 })
 
+test('a compaction reads no key that is unchanged since the previous compaction', () => {
+  const state = { ...initialState(), settings: defaultSettings }
+  const ctx = { timeOfDay: 0, schedule() {} } as unknown as Context
+  const put = (key: string) => new Revision(state, ctx, null).put(key, 'x', null)
+  for (let index = 0; index < 500; index++) put(`unrelated/${index}`)
+  put('a')
+  sweep(state, state.revision, ctx)
+  put('a')
+
+  const readKeys = new Set<string>()
+  const range = state.changes.range.bind(state.changes)
+  const changes = {
+    get: state.changes.get.bind(state.changes),
+    delete: state.changes.delete.bind(state.changes),
+    range: (...args: Parameters<typeof range>) =>
+      [...range(...args)].filter(([, { key }]) => readKeys.add(key)),
+  }
+  sweep({ ...state, changes } as never, state.revision, ctx)
+
+  equal([[...readKeys], state.changes.size], [['a'], 501])
+})
+
 test("a watch looks up a key's previous value only once, however often a transaction put it", () => {
   const { state } = new Stage(puts(1, Buffer.from('old')), puts(1_000, Buffer.from('new'), '0'))
   let lookups = 0
