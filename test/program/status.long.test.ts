@@ -69,10 +69,9 @@ test('status prefers a node with a majority, and an isolated node shows the othe
 test('status fails if something is wrong, and says what to do', async ({ nodes }) => {
   await nodes.crash(3)
   const status = async (): Promise<string> => (await finish('status')).out.join('\n')
-  await waitUntil(async () => /^3 +silent/m.test(await status()))
+  await waitUntil(async () => /^3 +silent for [\d.]+s( +-){5}$/m.test(await status()))
 
   match(await status(), /^Node 3 .*[Ss]tart/)
-  match(await status(), /^3 +silent for [\d.]+s( +-){5}$/m)
   match((await finish('members')).out.join('\n'), /^3 .* silent for [\d.]+s +- /m)
   is((await finish('status')).code, 1)
 

@@ -14,7 +14,7 @@ const dispatch = 'services/server/src/dispatch'
 
 export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'query-skips-read': {
-    report: /confirmed|linearizable|misses/i,
+    report: /confirmed|linearizable|no order of the operations|misses/i,
     fault: "A query returns its node's own state, without a linearizable read.",
     changes: [
       {

@@ -28,6 +28,19 @@ test('bare replicas keep their writes, their lock and their timers', async () =>
   }
 })
 
+/** Stops all nodes, and returns the state at the last entry of node 1, which has the shortest log. */
+async function stopWithCommonEntry(group: ServiceGroup): ReturnType<ServiceGroup['replay']> {
+  for (const nodeid of nodeids) await group.stop(nodeid)
+
+  const last = await group.replay(1, currentBuild)
+  const snapshots = await Promise.all(nodeids.map((nodeid) => group.readSnapshotIndex(nodeid)))
+  if (Math.max(...snapshots) <= last.index) return last
+
+  // Another node has taken a snapshot after node 1 left, and can no longer replay that entry.
+  await Promise.all(nodeids.map((nodeid) => group.start(nodeid, currentBuild)))
+  return stopWithCommonEntry(group)
+}
+
 test("quorate serve keeps its keys and locks, and the previous release's client keeps working", async () => {
   const previous = buildPreviousRelease()
   await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
@@ -53,9 +66,7 @@ test("quorate serve keeps its keys and locks, and the previous release's client 
   equal(watched.sort(), written)
   for (const url of setup.urls) equal(await program.call('list', { ...setup, urls: [url] }), entries)
 
-  // The node that stops first has the shortest log.
-  for (const nodeid of nodeids) await group.stop(nodeid)
-  const expected = await group.replay(1, currentBuild)
+  const expected = await stopWithCommonEntry(group)
   for (const nodeid of [2, 3]) equal(await group.replay(nodeid, currentBuild, expected.index), expected)
 })
 

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { connect } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
+import { openStorage } from '@quorate/storage'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import type { Remote } from '../support/remote.ts'
@@ -63,6 +64,13 @@ export class ServiceGroup implements Group {
   async status(nodeid: number): Promise<ReplicaStatus> {
     await using operator = connect(`unix:${this.#socket(nodeid)}`, { deadlineMs: hangLimitMs })
     return (await operator.admin.query.replica()) as unknown as ReplicaStatus
+  }
+
+  /** Returns the index of a stopped node's snapshot, before which its log cannot be replayed. */
+  async readSnapshotIndex(nodeid: number): Promise<number> {
+    const storage = await openStorage({ path: this.#storage(nodeid) })
+    const stored = await storage.load().finally(() => storage.close())
+    return stored?.snapshot?.index ?? 0
   }
 
   /** Returns the digest of a stopped node's state, by default after its last committed entry. */
