@@ -3,9 +3,11 @@
 // different copy of @quorate/core.
 
 import type { QuorateError } from '../errors.ts'
+import type { MachineView } from '../machine/history/machine-view.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage, Stored } from '../ports/storage.ts'
 import { statesDiffer } from './calls/call-errors.ts'
+import { checkSubmitOptions, type SubmitOptions } from './calls/call-options.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
 import type { Condition } from './health/conditions.ts'
 import type { Problem } from './health/problem.ts'
@@ -15,9 +17,22 @@ import type { ReplicaRuntime } from './runtime.ts'
 /** Not part of the public API. Any release may change it. */
 export class ReplicaInternals {
   readonly #runtime: ReplicaRuntime
+  readonly #view: MachineView
 
-  constructor(runtime: ReplicaRuntime) {
+  constructor(runtime: ReplicaRuntime, view: MachineView) {
     this.#runtime = runtime
+    this.#view = view
+  }
+
+  /**
+   * Like `replica.with(options).submit[name](input)`, but without building a bound replica.
+   *
+   * @throws {QuorateError} `BadOption` if an option is invalid, or the machine has no such command
+   */
+  submit(name: string, input: unknown, options: SubmitOptions): Promise<unknown> {
+    checkSubmitOptions(options)
+    this.#view.checkCommand(name)
+    return this.#runtime.submit(this.#view, name, input, options)
   }
 
   /**

@@ -107,7 +107,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
     this.submit = createSubmitters(runtime, view, {})
     this.admin = new ReplicaAdmin(runtime, view)
-    this.internals = new ReplicaInternals(runtime)
+    this.internals = new ReplicaInternals(runtime, view)
   }
 
   /**
@@ -522,11 +522,7 @@ function createSubmitters<M extends Machine>(
   call: SubmitOptions,
 ): Commands<M> {
   return createByName((name): Submitter => {
-    if (!view.hasCommand(name)) {
-      const message = `The machine has no command '${view.prefix}${name}'. Add a reducer of that name`
-      throw new QuorateError('BadOption', message, { outcome: 'unapplied' })
-    }
-
+    view.checkCommand(name)
     return (input) => runtime.submit(view, name, input, call)
   }) as Commands<M>
 }
