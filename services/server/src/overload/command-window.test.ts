@@ -6,7 +6,7 @@ import { QuorateError } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { CommandWindow, type Sender } from './command-window.ts'
+import { CommandWindow, type Sender, weighBoundedCommand } from './command-window.ts'
 
 const createSender = (name: string, signal = new AbortController().signal): Sender => ({
   identity: { name },
@@ -162,6 +162,32 @@ test('a client has at most 128 open commands, however many names they have', asy
   )
 
   ok(openMax <= 128, `${openMax}`)
+})
+
+/** Returns the highest number of open commands while one client's backlog is applied. */
+async function findPeak(weight: number, costMs: number): Promise<number> {
+  const window = new CommandWindow()
+  const sender = createSender('ann')
+  let open = 0
+  let peak = 0
+
+  const submit = async (onApplied: (costMs: number) => void): Promise<void> => {
+    open += 1
+    peak = Math.max(peak, open)
+    await turn()
+
+    open -= 1
+    onApplied(costMs)
+  }
+  await Promise.all(Array.from({ length: 5_000 }, () => window.run(sender, 'put', submit, weight)))
+  return peak
+}
+
+test('only small commands with a bounded cost get a larger window, and only while they are quick', async () => {
+  is(await findPeak(1, 0.02), 128)
+  is(await findPeak(weighBoundedCommand(100), 0.02), 1_024)
+  is(await findPeak(weighBoundedCommand(100_000), 0.02), 128)
+  ok((await findPeak(weighBoundedCommand(100), 5)) <= 50)
 })
 
 test.run()

@@ -5,7 +5,7 @@
 // A command is open from its submission until its outcome is known. Its cost, the time needed to apply it, is
 // only known afterwards, so it is estimated from its flow: the same client's recent commands with the same
 // name. Because the cost also depends on the input, the estimate can be wrong, and the number of open
-// commands is limited as well.
+// commands is limited as well. Each takes a slot, or only a part of one if its cost is bounded by its size.
 
 import { QuorateError } from '@quorate/core'
 
@@ -36,6 +36,14 @@ const initialSize = 4
  */
 const sizeMax = { client: 128, node: 512 }
 
+/** A command whose cost is bounded by its size takes an eighth of a slot for each this many bytes. */
+const bytesPerEighth = 1024
+
+/** Returns the part of a slot that such a command takes. Eighths add up without rounding errors. */
+export function weighBoundedCommand(inputBytes: number): number {
+  return Math.min(1, Math.max(1, Math.ceil(inputBytes / bytesPerEighth)) / 8)
+}
+
 /** Interval at which unused slots are taken away. */
 const periodMs = 1_000
 
@@ -51,6 +59,13 @@ export interface Sender {
 
 /** Removes a command from the queue. The command fails if there is an error, and is submitted otherwise. */
 type Waiter = (error?: QuorateError) => void
+
+interface Queued {
+  readonly flow: Flow
+
+  /** The part of a slot that the command takes. */
+  readonly weight: number
+}
 
 interface Estimate {
   costMs: number
@@ -75,14 +90,14 @@ class Slots {
     return this.open >= this.#size
   }
 
-  acquire(): void {
-    this.open += 1
+  acquire(weight: number): void {
+    this.open += weight
     this.#peakOpen = Math.max(this.#peakOpen, this.open)
   }
 
-  release(hasBacklog: boolean): void {
-    if (hasBacklog && this.isFull && this.#size < this.#sizeMax) this.#size += 1
-    this.open -= 1
+  release(weight: number, hasBacklog: boolean): void {
+    if (hasBacklog && this.isFull) this.#size = Math.min(this.#size + weight, this.#sizeMax)
+    this.open -= weight
   }
 
   /**
@@ -101,11 +116,12 @@ class Slots {
 /** The commands of one client that have the same name. */
 interface Flow extends Estimate {
   readonly slots: Slots
+  openCount: number
 }
 
 /** A client that has commands, or had some in the last period. */
 interface Client {
-  readonly waiters: Map<Waiter, Flow>
+  readonly waiters: Map<Waiter, Queued>
 
   /** By the name of the command. */
   readonly flows: Map<string, Flow>
@@ -141,22 +157,24 @@ export class CommandWindow {
    * Submits a command as soon as the window has room for it. All protocols submit client commands this way.
    *
    * @param submit receives the option `onApplied` for its command
+   * @param weight the part of a slot that the command takes: 1, or a result of `weighBoundedCommand`
    * @throws the errors of `enter`, in which case `submit` was not called
    */
   async run<Result>(
     sender: Sender,
     command: string,
     submit: (onApplied: (costMs: number) => void) => Promise<Result>,
+    weight = 1,
   ): Promise<Result> {
-    const admission = this.enter(sender, command)
+    const admission = this.enter(sender, command, weight)
     if (admission !== null) await admission
 
     try {
       const result = await submit((costMs) => this.measure(sender, command, costMs))
-      this.leave(sender, command)
+      this.leave(sender, command, undefined, weight)
       return result
     } catch (error) {
-      this.leave(sender, command, error)
+      this.leave(sender, command, error, weight)
       throw error
     }
   }
@@ -167,19 +185,19 @@ export class CommandWindow {
    * @returns `null` if there is room now, and otherwise a promise for the slot. If the group stalls or the
    * sender disconnects, the promise rejects with a `QuorateError` and no slot is held
    */
-  enter(sender: Sender, command: string): Promise<void> | null {
+  enter(sender: Sender, command: string, weight = 1): Promise<void> | null {
     this.#shrinkIfUnused()
     const { client, flow } = this.#findOrAdd(sender, command)
 
     if (this.#backlog.size === 0 && !isAtLimit(client, flow)) {
       this.#seedEstimate(flow)
       if (this.#hasRoomFor(flow)) {
-        this.#admit(flow)
+        this.#admit(flow, weight)
         return null
       }
     }
 
-    const admission = this.#enqueue(client, flow, sender)
+    const admission = this.#enqueue(client, { flow, weight }, sender)
     this.#admitWaiting()
     return admission
   }
@@ -191,16 +209,17 @@ export class CommandWindow {
     const changeMs = addSample(flow, costMs)
 
     // The flow's open commands were charged at the old estimate.
-    const correctionMs = flow.slots.open * changeMs
+    const correctionMs = flow.openCount * changeMs
     this.#workMs += correctionMs
     client.creditMs -= correctionMs
   }
 
   /** Releases a command's slot. Pass the error if the command failed. */
-  leave(sender: Sender, command: string, error?: unknown): void {
+  leave(sender: Sender, command: string, error?: unknown, weight = 1): void {
     const { client, flow } = this.#findOrAdd(sender, command)
-    flow.slots.release(client.waiters.size > 0)
-    this.#slots.release(this.#backlog.size > 0)
+    flow.openCount -= 1
+    flow.slots.release(weight, client.waiters.size > 0)
+    this.#slots.release(weight, this.#backlog.size > 0)
     this.#workMs = this.#slots.open === 0 ? 0 : this.#workMs - flow.costMs
 
     if (error instanceof QuorateError && stallCodes.includes(error.code)) this.#failWaiting(error)
@@ -228,7 +247,7 @@ export class CommandWindow {
 
     let flow = client.flows.get(command)
     if (flow === undefined) {
-      flow = { slots: new Slots(sizeMax.client), costMs: costMsMin, samples: 0 }
+      flow = { slots: new Slots(sizeMax.client), openCount: 0, costMs: costMsMin, samples: 0 }
       client.flows.set(command, flow)
     }
     return { client, flow }
@@ -245,7 +264,7 @@ export class CommandWindow {
     return !this.#slots.isFull && this.#workMs + flow.costMs <= workMsMax
   }
 
-  #enqueue(client: Client, flow: Flow, sender: Sender): Promise<void> {
+  #enqueue(client: Client, queued: Queued, sender: Sender): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = (error) => {
         stopListening()
@@ -263,7 +282,7 @@ export class CommandWindow {
       const stopListening = sender.onClose(abort)
 
       if (client.waiters.size === 0) client.creditMs = quantumMs
-      client.waiters.set(waiter, flow)
+      client.waiters.set(waiter, queued)
       this.#backlog.add(client)
 
       if (sender.isClosed) abort()
@@ -272,14 +291,14 @@ export class CommandWindow {
 
   #admitWaiting(): void {
     for (const client of this.#backlog) {
-      for (const [waiter, flow] of client.waiters) {
+      for (const [waiter, { flow, weight }] of client.waiters) {
         if (client.creditMs <= 0 || isAtLimit(client, flow)) break
 
         this.#seedEstimate(flow)
         if (!this.#hasRoomFor(flow)) return
 
         client.creditMs -= flow.costMs
-        this.#admit(flow)
+        this.#admit(flow, weight)
         waiter()
       }
 
@@ -293,9 +312,10 @@ export class CommandWindow {
     }
   }
 
-  #admit(flow: Flow): void {
-    flow.slots.acquire()
-    this.#slots.acquire()
+  #admit(flow: Flow, weight: number): void {
+    flow.openCount += 1
+    flow.slots.acquire(weight)
+    this.#slots.acquire(weight)
     this.#workMs += flow.costMs
   }
 

@@ -10,7 +10,7 @@ import { type Caller, type Idempotency, QuorateError, Rejection } from '@quorate
 import { Scope } from '../../access/prefixes.ts'
 import { callerOf } from '../../access/users.ts'
 import { RequestError, ServiceBug } from '../../errors.ts'
-import type { CommandWindow } from '../../overload/command-window.ts'
+import { type CommandWindow, weighBoundedCommand } from '../../overload/command-window.ts'
 import {
   clientName,
   type FairScheduler,
@@ -219,6 +219,10 @@ export class CommandCall extends ReadCall implements Call {
   readonly #idempotency: CallRequest['idempotency']
   readonly #window: CommandWindow
   readonly #sender: Peer
+
+  /** The part of a slot in the window that the command takes. */
+  readonly #weight: number
+
   #hasFailed = false
 
   /** The outcome of the submitted command, until the operation awaits it. */
@@ -236,6 +240,7 @@ export class CommandCall extends ReadCall implements Call {
     this.#checked = checked
     this.#window = window
     this.#sender = request.peer
+    this.#weight = checked?.operation.boundedCost ? weighBoundedCommand(request.bodySize.bytes) : 1
 
     const { idempotency } = request
     this.idempotencyKey =
@@ -329,13 +334,13 @@ export class CommandCall extends ReadCall implements Call {
     if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
 
     const idempotency = this.identify(name, retryOn)
+    const submit = (onApplied: (costMs: number) => void): Promise<unknown> =>
+      this.node.submitCommand(name, input, { idempotency, caller: this.caller, isParsed: true, onApplied })
 
     // Set this up front, because the operation may fail without waiting for the command.
     this.progress = 'in-doubt'
     try {
-      const result = await this.#window.run(this.#sender, this.node.qualify(name), (onApplied) =>
-        this.node.submitCommand(name, input, { idempotency, caller: this.caller, isParsed: true, onApplied }),
-      )
+      const result = await this.#window.run(this.#sender, this.node.qualify(name), submit, this.#weight)
       this.progress = 'applied'
       return result
     } catch (error) {
