@@ -122,6 +122,17 @@ test('a write to any shared property is found, even after V8 has optimized the c
   }
 })
 
+test('a replaced prototype is found, even after V8 has optimized the comparison', () => {
+  for (const object of [Function.prototype, Object, Object.prototype.valueOf]) {
+    const before = Object.getPrototypeOf(object)
+    for (let call = 0; call < 100_000; call++) forbidSharedWrites(() => {})
+
+    throws(() => forbidSharedWrites(() => Object.setPrototypeOf(object, {})), /whole process/)
+
+    is(Object.getPrototypeOf(object), before)
+  }
+})
+
 test("the application's own additions stay, and fail no command", () => {
   const group = startGroup(machine)
 

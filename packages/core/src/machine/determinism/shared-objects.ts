@@ -179,11 +179,14 @@ function compileComparison(baselines: readonly Baseline[]): () => boolean {
   const constants: unknown[] = []
   const nameOf = (value: unknown): string => `constant${constants.push(value) - 1}`
 
+  // Looking for a key tells V8 the object's shape. Without it, each `getPrototypeOf` is a call into C++.
+  const absentKey = nameOf(Symbol('absent'))
+
   const comparisons = baselines.flatMap(({ object, prototype, names, values, enumerableCount }) => {
     const target = nameOf(object)
     return [
       `{ let count = 0; for (const name in ${target}) count += 1; if (count !== ${enumerableCount}) return false }`,
-      `if (getPrototypeOf(${target}) !== ${nameOf(prototype)}) return false`,
+      `if (${absentKey} in ${target} || getPrototypeOf(${target}) !== ${nameOf(prototype)}) return false`,
       ...names.map(
         (name, index) =>
           `if (!isSame(${target}[${JSON.stringify(name)}], ${nameOf(values[index])})) return false`,
