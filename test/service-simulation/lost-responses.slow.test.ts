@@ -63,6 +63,7 @@ const cases: {
     ...none(
       'checkChange',
       'list',
+      'listRelated',
       'get',
       'runs',
       'getRun',

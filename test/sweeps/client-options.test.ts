@@ -55,6 +55,7 @@ const jobMethods: Omit<Arguments<JobClient>, 'close'> = {
   list: ['a'],
   get: ['a'],
   put: ['a', spec],
+  listRelated: [['a']],
   checkChange: ['a', spec],
   delete: ['a'],
   pause: ['a'],

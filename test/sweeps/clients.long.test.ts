@@ -165,6 +165,7 @@ const jobCalls: Calls<JobClient> = {
       { condition: number('condition', 1) },
     ),
   delete: ({ jobs, text, number }) => jobs.delete(text('job'), { condition: number('condition', 1) }),
+  listRelated: ({ jobs, text }) => readFirst(jobs.listRelated([text('names relatedTo')])),
   checkChange: ({ jobs, text }) => jobs.checkChange(text('job'), { handler: text('handler') }),
   pause: ({ jobs, text }) => jobs.pause(text('job')),
   resume: ({ jobs, text }) => jobs.resume(text('job')),

@@ -487,6 +487,7 @@ export interface JobsOperations {
       readonly prefix?: string | undefined
       readonly text?: string | undefined
       readonly state?: 'running' | 'failed' | 'overdue' | 'paused' | undefined
+      readonly relatedTo?: readonly string[] | undefined
       readonly cursor?: string | undefined
       readonly limit?: number | undefined
     }): Page<JobInfo>

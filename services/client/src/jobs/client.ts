@@ -6,6 +6,7 @@ import { type InputOf, ServiceCalls } from '../base/calls.ts'
 import { emitWarning } from '../base/channels/node.ts'
 import { type ChangeOptions, nullIfNotFound } from '../base/conditions.ts'
 import { checkExactJson, encodeJson } from '../base/encode.ts'
+import { ServiceError } from '../base/errors.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import { checkNoOptions, checkOptions } from '../base/options.ts'
 import type {
@@ -43,6 +44,7 @@ export type RunEvent =
   | { readonly type: 'end'; readonly run: RunInfo }
 
 const jobsPerPage = 1_000
+const relatedNamesPerRequestMax = 100
 
 /**
  * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends
@@ -72,6 +74,31 @@ export class JobClient implements AsyncDisposable {
   list(prefix = '', ...extra: []): AsyncGenerator<JobInfo> {
     checkNoOptions(extra)
     return this.#calls.list('list', { prefix, limit: jobsPerPage })
+  }
+
+  /**
+   * Yields the named jobs that exist, the chains of jobs that they run after, and the jobs that run directly
+   * after one of the names. Each job appears once. A node of 0.2.0 cannot select them, and returns all jobs.
+   */
+  listRelated(names: readonly string[], ...extra: []): AsyncGenerator<JobInfo> {
+    checkNoOptions(extra)
+    if (!Array.isArray(names) || names.some((name) => typeof name !== 'string')) {
+      throw new TypeError("`names` must be an array of strings, as in ['backup']")
+    }
+
+    return withoutDuplicates(this.#queryRelated(names))
+  }
+
+  async *#queryRelated(names: readonly string[]): AsyncGenerator<JobInfo> {
+    try {
+      for (let first = 0; first < names.length; first += relatedNamesPerRequestMax) {
+        const relatedTo = names.slice(first, first + relatedNamesPerRequestMax)
+        yield* this.#calls.list('list', { relatedTo, limit: jobsPerPage })
+      }
+    } catch (error) {
+      if (!(error instanceof ServiceError) || error.code !== 'bad-request') throw error
+      yield* this.list()
+    }
   }
 
   /** Returns a job with its next due times and its recent runs, or `null` if it does not exist. */
@@ -276,6 +303,16 @@ export class JobClient implements AsyncDisposable {
   /** Keeps Vue from wrapping this object in a proxy, which could not reach its private fields. */
   get [Symbol.toStringTag](): string {
     return 'JobClient'
+  }
+}
+
+async function* withoutDuplicates(jobs: AsyncIterable<JobInfo>): AsyncGenerator<JobInfo> {
+  const seenNames = new Set<string>()
+
+  for await (const job of jobs) {
+    if (seenNames.has(job.name)) continue
+    seenNames.add(job.name)
+    yield job
   }
 }
 

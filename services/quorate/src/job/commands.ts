@@ -209,8 +209,8 @@ async function deleteJob(client: JobClient, job: string, io: Io): Promise<string
   const existed = await client.delete(job)
   if (!existed) throw noSuchJobError(job)
 
-  const remainingJobs = await collect(client.list())
-  const dependents = remainingJobs.filter(({ spec }) => spec.after === job)
+  const relatedJobs = await collect(client.listRelated([job]))
+  const dependents = relatedJobs.filter(({ spec }) => spec.after === job)
   warnAboutJobs(dependents, io)
   return 'deleted'
 }

@@ -3,6 +3,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { mock } from 'node:test'
+import type { Replica } from '@quorate/core'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -264,6 +266,29 @@ cause-late: { command: a, after: cause, on: overdue }`
   match((await finish('job', 'ls', 'cause-next')).out.join(), "but there is no job 'cause'")
 
   await waitUntil(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
+})
+
+test('apply and delete make the nodes describe no unrelated job', async ({ nodes }) => {
+  await apply("unrelated: { command: a, cron: '@yearly' }", '--yes')
+
+  // A node looks up the next time of each job that it describes.
+  const prototype: Replica = Object.getPrototypeOf(nodes.node(1).replica)
+  const timesOf = mock.method(prototype, 'timesOf')
+  await apply("mine: { command: a, cron: '@yearly' }\nmine-next: { command: a, after: mine }", '--yes')
+  await finish('job', 'delete', 'mine')
+  timesOf.mock.restore()
+
+  const timers = timesOf.mock.calls.map((call) => call.arguments[0])
+  equal([...new Set(timers)].sort(), ['due mine', 'due mine-next'])
+})
+
+test('apply finds a cycle that leads through jobs outside the file', async () => {
+  const chain = 'one: { command: a }\ntwo: { command: a, after: one }\nthree: { command: a, after: two }'
+  await apply(chain, '--yes')
+
+  const { problems } = await apply('one: { command: a, after: three }', '--dry-run')
+
+  match(problems, 'one after three after two after one')
 })
 
 test('importing a directory reads the same files as cron does', async () => {

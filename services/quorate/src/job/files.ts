@@ -100,7 +100,9 @@ async function applyJobs(
   { prune = false, dryRun, yes }: ApplyOptions,
   io: Io,
 ): Promise<void> {
-  const currentJobs = await collect(client.list())
+  const currentJobs = await collect(
+    prune ? client.list() : client.listRelated(listMentionedNames(desiredJobs)),
+  )
   const changes = planChanges(currentJobs, desiredJobs, { prune })
   if (changes.length === 0) return io.out('All jobs in the file are up to date')
 
@@ -116,6 +118,12 @@ async function applyJobs(
   warnAboutJobs(await fetchAffectedJobs(client, changes), io)
 }
 
+/** Returns the names of the jobs and of their parents, whose chains and dependents `checkChanges` needs. */
+function listMentionedNames(jobs: Jobs): string[] {
+  const parents = Object.values(jobs).flatMap(({ after }) => after ?? [])
+  return [...new Set([...Object.keys(jobs), ...parents])]
+}
+
 async function requireConfirmation(question: string, io: Io): Promise<void> {
   if (!io.isStdinTerminal) throw new UsageError('Add --yes to make these changes without confirmation.')
 
@@ -125,8 +133,8 @@ async function requireConfirmation(question: string, io: Io): Promise<void> {
 
 /** Returns the jobs that were changed, and those that run after a changed job. */
 async function fetchAffectedJobs(client: JobClient, changes: readonly PlannedChange[]): Promise<JobInfo[]> {
-  const jobs = await collect(client.list())
   const changedNames = new Set(changes.map(({ name }) => name))
+  const jobs = await collect(client.listRelated([...changedNames]))
 
   return jobs.filter(({ name, spec }) => changedNames.has(name) || changedNames.has(spec.after ?? ''))
 }

@@ -11,6 +11,7 @@ import { checkSpec, measureChange } from '../../machine/jobs.ts'
 import { jobSizeCeiling } from '../../machine/settings.ts'
 import { define } from '../define.ts'
 import { isInState, toJobDetails, toJobInfo } from '../job-info.ts'
+import { listRelatedJobs } from '../related-jobs.ts'
 import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
 import { createTextMatcher } from '../text-search.ts'
 
@@ -136,14 +137,23 @@ export const jobQueries = {
       state: jobState
         .optional()
         .describe('Only jobs in this state. `failed` means that a run has failed since the last success'),
+      relatedTo: z
+        .array(z.string())
+        .max(100)
+        .optional()
+        .describe(
+          'Only these jobs, the chains of jobs that they run after, and the jobs that run directly after them',
+        ),
       ...pageFields,
     }).prefault({}),
     result: pageOf(jobInfo),
-    run: ({ text, state: stateFilter, ...page }, call) =>
+    run: ({ text, state: stateFilter, relatedTo, ...page }, call) =>
       call.page(page, function* (state) {
         const matchesText = createTextMatcher(text)
+        const scope = call.scope('jobs')
+        const jobs = relatedTo ? listRelatedJobs(state, relatedTo, scope, page) : scope.list(state.jobs, page)
 
-        for (const [name, job] of call.scope('jobs').list(state.jobs, page)) {
+        for (const [name, job] of jobs) {
           const isMatch =
             matchesText(searchableText(name, job.spec)) &&
             (stateFilter === undefined || isInState(stateFilter, job, call.node))
