@@ -35,11 +35,6 @@ export const bench: Bench = {
   // The report has separate tables for the comparison itself.
   published: {
     ring_catch_up_s: 'first read on a node that has missed 40 MB, while a firewall blocks the direct channel',
-    replica_cpu_9_vs_3: "a replica's CPU time for a put in µs, among nine nodes and among three",
-    embedded_write_1_vs_minimal_node: 'a single put in ms, embedded and in the minimal program on Node.js',
-    client_restart_busy_vs_empty: 'a restart in seconds, after a minute of puts and of an empty server',
-    client_counter_64_vs_etcd: 'increments/s of one counter with 64 callers, in Quorate and in etcd',
-    client_transfer_256_vs_etcd: 'transfers/s with 256 callers, in Quorate and in etcd',
   },
 
   async run(context) {

@@ -74,7 +74,6 @@ export const bench: Bench = {
   published: {
     minute_start_last_s: 'delay of the latest of 500 jobs that are due within one minute',
     start_last_s: 'the same if all are due in the same second',
-    page_p99_ms: "99th percentile of the web page's requests during that burst",
   },
 
   async run({ effort: effortName, progress }) {

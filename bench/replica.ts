@@ -82,11 +82,7 @@ export const bench: Bench = {
   parts: ['commits', 'failovers', 'transfers', 'reads'],
 
   published: {
-    commits_per_s_256: 'commands of 100 bytes without a disk, 256 in flight on one node',
-    commits_per_s_3x256: 'the same with 256 in flight on each of the three nodes',
-    commit_p50_over_rtt: 'latency in µs of a single command without a disk, and of a bare CPG message',
     transfer_mb_per_s: 'rate at which a joiner without a disk receives a snapshot of 200 MB',
-    transfer_p99_over_idle: "a writer's 99th percentile in µs, during that transfer and before it",
     transfer_gap_ms: "the writer's slowest command in a typical transfer",
     failover_process_ms:
       "pause of the commits when a replica's process is killed, but its Corosync keeps running",

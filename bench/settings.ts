@@ -22,7 +22,6 @@ export const bench: Bench = {
 
   published: {
     change_ms: "time from a change in one node's CMAP until all three replicas use it",
-    slowest_change_ms: 'the slowest of 50 such changes',
   },
 
   async run({ effort, progress }) {

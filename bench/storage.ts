@@ -81,14 +81,8 @@ export const bench: Bench = {
   parts: ['restarts', 'amplification', 'commits', 'table'],
 
   published: {
-    durable_commits_per_s_256: 'commands of 100 bytes with a disk, 256 in flight on one node',
-    durable_p50_us: 'latency of a single command with a disk',
     amplification_1000: 'bytes of log and snapshots for each byte of a 1 KB value',
-    amplification_10000: 'the same for a 10 KB value',
-    amplification_10000_with_zeros: 'the same, including the zeros that prepare new log files',
     restart_default_s: 'time to reopen a replica from its snapshot and log, after a million small commands',
-    restart_s: 'the same if each command has its own log entry, and all entries are retained',
-    restart_replayed_s: 'the same without a snapshot, so that every entry is applied again',
   },
 
   async run(context) {

@@ -33,7 +33,6 @@ export const bench: Bench = {
   published: {
     snapshot_s: 'time to encode a snapshot of a million rows of 200 bytes',
     snapshot_pause_ms: 'longest pause of the event loop meanwhile, after a warm-up',
-    first_snapshot_pause_ms: 'the same for the first snapshot of a process',
   },
 
   async run({ effort, progress }) {
