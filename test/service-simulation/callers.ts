@@ -2,6 +2,7 @@
 // calls repeatedly while it injects faults.
 
 import { type ClientOptions, ServiceError } from '@quorate/client'
+import type { Random } from './board.ts'
 import type { CallerContext } from './service.ts'
 
 /** One step that a caller performs with its client. */
@@ -36,6 +37,17 @@ export function ignoreErrors(...codes: readonly string[]): (error: unknown) => n
     if (error instanceof ServiceError && codes.includes(error.code)) return null
     throw error
   }
+}
+
+/**
+ * Starts a few calls in the same turn of the event loop. Waits for all of them, and then throws an error if
+ * there was one, preferably an unexpected one.
+ */
+export async function together(random: Random, call: () => unknown): Promise<void> {
+  const endings = await Promise.allSettled(Array.from({ length: 2 + random.below(4) }, call))
+
+  const errors = endings.flatMap((ending) => (ending.status === 'rejected' ? [ending.reason] : []))
+  if (errors.length > 0) throw errors.find((error) => !(error instanceof ServiceError)) ?? errors[0]
 }
 
 /** Reads a stream to its end. */

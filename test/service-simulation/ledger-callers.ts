@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import type { SimulatedRun } from '@quorate/testkit/service'
 import type { Random } from './board.ts'
-import { failSimulation } from './callers.ts'
+import { failSimulation, together } from './callers.ts'
 import { Claims } from './claims.ts'
 import { EventReader } from './event-reader.ts'
 import type { TaskHandler } from './ledger.ts'
@@ -20,6 +20,9 @@ import {
 } from './service.ts'
 
 type Ledger = ReturnType<typeof ledgerOf>
+
+/** The ledger only accepts strings. */
+const invalidId = 7 as never
 
 const taskDurationMs = 8_000
 const catchUpTimeoutMs = 30_000
@@ -90,13 +93,15 @@ export class LedgerWorkload implements Workload {
     this.#run = run
     const ledger = ledgerOf(client)
     const { submit, query } = ledger
-    const invalidId = 7 as never
 
     const call = random.pick<() => Promise<unknown>>([
       // Listed twice to double its share of the calls.
       () => this.#add(ledger, 'add', run),
       () => this.#add(ledger, 'add', run),
       () => this.#add(ledger, 'addPolitely', run),
+      () => this.#addTogether(ledger, random, run),
+      () => this.#addTogether(ledger, random, run),
+      () => together(random, () => this.#claims.send((id) => submit.take(id))),
       () => this.#claims.send((id) => addRepeatedlyWithOneKey(ledger, id)),
       () => query.count(undefined, { stale: true }),
       () => this.#claims.send((id) => submit.take(id, { holdMs: 3_000 })),
@@ -116,6 +121,17 @@ export class LedgerWorkload implements Workload {
     const count = await this.#claims.send((id) => submit[command](id))
     this.#confirmedCount = Math.max(this.#confirmedCount, count)
     this.#watches.scheduleFailoverCheck(count, run)
+  }
+
+  /** Makes concurrent calls, some of which fail before they reach the log. */
+  #addTogether(ledger: Ledger, random: Random, run: SimulatedRun): Promise<void> {
+    const command = random.pick(['add', 'addPolitely'] as const)
+    const mustBeUnapplied = () => run.faults.length === 0
+
+    return together(random, () => {
+      if (!random.oneIn(4)) return this.#add(ledger, command, run)
+      return assertFails(ledger.submit[command](invalidId), 'bad-request', { mustBeUnapplied })
+    })
   }
 
   async #checkQueryIsFresh({ query }: Ledger): Promise<void> {

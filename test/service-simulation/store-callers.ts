@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClientOptions, type KeyChange, StoreClient } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
 import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
-import { collect, cycleThrough, ignoreErrors } from './callers.ts'
+import { collect, cycleThrough, ignoreErrors, together } from './callers.ts'
 import type {
   CallerContext,
   Callers,
@@ -37,9 +37,12 @@ export class StoreWorkload implements Workload {
 
   constructor({ compacts }: StoreWorkloadOptions) {
     const { read, write, compareAndSet } = this.#registers
+    const writeTogether: typeof write = (store, context) =>
+      together(context.random, () => write(store, context))
+
     const callers: Callers = {
       'writer-1': { act: cycleThrough(openClient, [read, write, compareAndSet]), burst: 10 },
-      'writer-2': { act: cycleThrough(openClient, [read, write, compareAndSet]) },
+      'writer-2': { act: cycleThrough(openClient, [read, write, compareAndSet, writeTogether]) },
       // This caller only reads, because a command would drive it away from a node that has fallen behind.
       'key-reader': { act: cycleThrough(openClient, [read]) },
       // These actions use new keys each time, which late copies of earlier calls cannot touch.
