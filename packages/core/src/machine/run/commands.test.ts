@@ -97,6 +97,7 @@ function frameValues(...values: readonly unknown[]): Uint8Array {
 
 test('isReadable accepts the commands that submit encodes', () => {
   assert.ok(isReadable(createBody(sent, inputs.length)))
+  assert.ok(isReadable(createBody(frameValues('name', 5, [1]), 1)))
   // A command with variants: the input is 5 for version 1, and 6 for versions 2 and 3.
   assert.ok(isReadable(createBody(frameValues('name', 5, [1], 6, [2, 3]), 1)))
 })
@@ -108,6 +109,7 @@ test('isReadable rejects damaged commands and wrong counts', () => {
     [sent, inputs.length + 1],
     [sent.subarray(0, -1), inputs.length],
     [frameValues(), 1],
+    [frameValues('name', 5, [1]).with(-2, 2), 1],
     [frameValues('name'), 1],
     [frameValues('name', 1, 2), 1],
     [frameValues(7, 'a number is not a name'), 1],
