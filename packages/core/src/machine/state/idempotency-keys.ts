@@ -58,8 +58,9 @@ const sweepDelayMs = 10_000
 /** An entry drops at most this many expired keys, plus one per new key. More would stall the replicas. */
 const sweptPerEntryMax = 1_000
 
-// The write buffer is flushed when it exceeds either limit, which keeps a flush to a few milliseconds.
-const bufferedRecordsMax = 512
+// The write buffer is flushed when it exceeds either limit, which keeps a flush within a replica's time slice.
+// It must have room for the ids of all concurrent commands, or each of them would reach the tree.
+const bufferedRecordsMax = 2048
 const bufferedResponseLengthMax = 1024
 
 const indexes = { expiry: (record: unknown) => expiryOf(record as KeyRecord) }
