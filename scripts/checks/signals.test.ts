@@ -107,6 +107,7 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
     'LockSession.tryAcquire': (options) => session.tryAcquire('a', options),
     'StartedNode.drain': (options) => node.drain(options),
     'StoreClient.watch': (options) => store.watch('', options),
+    'TunableReplica.internals.submit': (options) => replica.internals.submit('a', {}, options),
     backUp: (options) => backUp(unused, unused, options),
     checkSignalOption,
     downloadBackup: (options) => downloadBackup(options).next(),

@@ -279,6 +279,9 @@ const unrestrictedFields = new Set([
   'body',
 ])
 
+/** Fields that select by name. A foreign name is no error there, but must select what an unused one does. */
+const nameFilters = new Set(['body.relatedTo'])
+
 /** `npm test` tries the fields only with the role that reaches the most routes. */
 const fieldRoles = process.env['QUORATE_TEST_ALL'] === '1' ? roles : (['operator'] as const)
 
@@ -300,7 +303,8 @@ async function tryForeignName(route: Route, field: Field, role: Role): Promise<s
     if (isUnrestricted) continue
 
     // Status 400 means that the field does not take a name, but a time, for example.
-    if (status !== 403 && status !== 400) problems.push(`${title} responds to ${role} with ${status} ${text}`)
+    const isExpected = nameFilters.has(path) ? status === 200 : status === 403 || status === 400
+    if (!isExpected) problems.push(`${title} responds to ${role} with ${status} ${text}`)
 
     const unused = await sendName(names.unused)
     if (unused.text.replaceAll(names.unused, names.foreign) !== text) {
