@@ -85,6 +85,13 @@ test('add shows which node it is waiting for', async ({ nodes }) => {
 })
 
 test('only an operator without prefixes may change the voters', async ({ nodes }) => {
+  // The other nodes may still be in the round that the previous test's change of the voters began.
+  await waitUntil(() =>
+    nodes.nodes.every(
+      ({ replica }) => replica.status.voters.nodeids.length === 3 && replica.availability === 'serving',
+    ),
+  )
+
   for (const [name, permissions] of Object.entries({
     client: { role: 'client' },
     restricted: { role: 'operator', prefixes: { keys: ['a/'] } },
