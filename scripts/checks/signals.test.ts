@@ -152,7 +152,7 @@ test('every call that takes { signal } rejects other forms, and shows the correc
 /** The calls that check only their signal. */
 const acceptsAnyName = [
   // Our own code passes further options through these.
-  /^(Nodes\.|LockSession\.open\(calls\)\.(list|pages|query|stream)$|ServiceNode\.settings|openNode|spawnLeased)/,
+  /^(Nodes\.|LockSession\.open\(calls\)\.(list|pages|query|stream)$)/,
   // The signal is all that these have.
   /^(checkSignalOption|ConfigMap\.changes)$/,
 ]

@@ -6,7 +6,7 @@ export { type Command, commandsOf } from './machine/run/commands.ts'
 export { listIndexes } from './machine/tables/table.ts'
 export { seekEntries } from './machine/tables/table-cursors.ts'
 export { type Ballot, describeBallot } from './model/ballot.ts'
-export { checkCallOptions } from './replica/calls/call-options.ts'
+export { checkCallOptions, checkOnceOptions } from './replica/calls/call-options.ts'
 export { carryOver } from './replica/stored/carry-over.ts'
 export {
   checkUpgrade,

@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkSignalOption, recognizeCopies, timerMsMax } from '@quorate/util'
+import { checkOptions, type OptionNames, recognizeCopies, timerMsMax } from '@quorate/util'
 import { guardClient, type ProcessTree } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
@@ -35,6 +35,25 @@ export interface LeasedOptions extends SpawnOptions {
 
   /** `false` lets the child share the terminal of this process, and receive Ctrl-C. Default: true. */
   readonly detached?: boolean
+}
+
+const optionNames: OptionNames<LeasedOptions> = {
+  lease: true,
+  killAfterMs: true,
+  detached: true,
+  argv0: true,
+  cwd: true,
+  env: true,
+  gid: true,
+  killSignal: true,
+  serialization: true,
+  shell: true,
+  signal: true,
+  stdio: true,
+  timeout: true,
+  uid: true,
+  windowsHide: true,
+  windowsVerbatimArguments: true,
 }
 
 /**
@@ -76,7 +95,7 @@ const nsPerMs = 1_000_000
  * @throws the reason of the lease's signal, if that has fired
  */
 export function spawnLeased(command: string, args: readonly string[], options: LeasedOptions): ChildProcess {
-  checkSignalOption(options)
+  checkOptions(options, optionNames)
   const { lease, killAfterMs = Infinity, detached = true, env = process.env, ...spawnOptions } = options
   checkMayStart(command, lease, killAfterMs)
   startGuard(command)

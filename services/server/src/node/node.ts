@@ -6,8 +6,9 @@
 
 import { liveConfig, MemoryMap, nodeList, quorum } from '@quorate/cmap-config'
 import { LocalMap } from '@quorate/cmap-config/internal'
-import { checkSignalOption, type Machine, openReplica, type Replica } from '@quorate/core'
+import { type Machine, openReplica, type Replica } from '@quorate/core'
 import { closeUnclaimed } from '@quorate/core/internal'
+import { checkCallOptions } from '@quorate/core/internal/tools'
 import { Registry } from 'prom-client'
 import { openApp } from '../adapters/http/app.ts'
 import { openOperatorSocket } from '../adapters/http/operator-socket.ts'
@@ -39,7 +40,7 @@ import {
   startAutopilot,
   startMonitoring,
 } from './components.ts'
-import type { NodeOptions } from './options.ts'
+import { type NodeOptions, nodeOptionNames } from './options.ts'
 import { Services } from './services.ts'
 
 export type { NodeOptions }
@@ -84,8 +85,8 @@ export interface OpenNode<M extends Machine> {
  * applications should use `startNode`, which provides all three. The node closes the storage, even if it fails
  * to open.
  *
- * @throws {QuorateError} `Aborted` if the signal fired before the replica was open, or any other error of
- * `openReplica`
+ * @throws {QuorateError} `BadOption` for an unknown option, `Aborted` if the signal fired before the replica
+ * was open, or any other error of `openReplica`
  */
 export async function openNode<M extends Machine>(
   service: Service<M>,
@@ -95,7 +96,7 @@ export async function openNode<M extends Machine>(
 
   // Callers without TypeScript may pass no options.
   resources.defer(() => closeUnclaimed(options?.storage))
-  checkSignalOption(options)
+  checkCallOptions(options, Object.keys(nodeOptionNames))
 
   const components = await joinGroup(service, options, resources)
   return await startServices<M>(components)

@@ -3,6 +3,7 @@
 import type { Cmap, WritableMap } from '@quorate/cmap-config'
 import type { ReplicaOptions, Storage, Transport } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
+import type { OptionNames } from '@quorate/util'
 import type { AccessOptions } from '../adapters/http/app.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
@@ -93,4 +94,36 @@ export interface NodeOptions extends AccessOptions {
 
   /** Cancels opening the replica, which otherwise waits as long as another process holds this node's vote. */
   readonly signal?: AbortSignal | undefined
+}
+
+export const nodeOptionNames: OptionNames<NodeOptions> = {
+  group: true,
+  transport: true,
+  voters: true,
+  policy: true,
+  storage: true,
+  inMemory: true,
+  acceptHistory: true,
+  guard: true,
+  bounds: true,
+  clock: true,
+  name: true,
+  history: true,
+  map: true,
+  stats: true,
+  prefix: true,
+  limits: true,
+  callMemoryBytesMax: true,
+  log: true,
+  isQuiet: true,
+  meetsOtherGroups: true,
+  signal: true,
+  insecure: true,
+  allowedHosts: true,
+  playgroundUrl: true,
+  unreadMs: true,
+  showsBugs: true,
+  tls: true,
+  advertise: true,
+  addresses: true,
 }

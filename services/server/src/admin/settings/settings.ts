@@ -11,7 +11,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type ConfigProblem, type LiveConfig, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import { describeProblems, type GroupSection } from '@quorate/cmap-config/internal'
-import { checkSignalOption, type OnceOptions } from '@quorate/core'
+import type { OnceOptions } from '@quorate/core'
+import { checkOnceOptions } from '@quorate/core/internal/tools'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
@@ -175,7 +176,7 @@ export class Settings {
     by: string,
     options: OnceOptions = { deadlineMs: this.#host.replica.status.leaseMs },
   ): Promise<Setting> {
-    checkSignalOption(options)
+    checkOnceOptions(options)
 
     await this.#requireSection(name).change(name, value, by, options)
     return this.get(name)

@@ -14,6 +14,7 @@ import { findDependence } from '../../admin/members/remaining-voters.ts'
 import { watchDisk } from '../../admin/status/disk.ts'
 import { watchVotequorum } from '../../admin/status/votequorum.ts'
 import { type OpenNode, openNode } from '../../node/node.ts'
+import { nodeOptionNames } from '../../node/options.ts'
 import { phrase } from '../../service/cli-name.ts'
 import type { Service } from '../../service/define-service.ts'
 import { defaultSocket } from '../command-line/nodes.ts'
@@ -85,12 +86,13 @@ async function openCorosyncNode<M extends Machine>(
   options: RunOptions<M>,
   { map, stats, transport, storagePath }: HostResources,
 ): Promise<OpenNode<M>> {
-  const { host, port, log } = options
+  const { group, host, port, log } = options
   const storage = storagePath === undefined ? undefined : await openStorage({ path: storagePath })
 
-  const advertise = chooseAdvertisedUrl(options)
+  const inherited = Object.entries(options).filter(([name]) => Object.hasOwn(nodeOptionNames, name))
+  const own = { group, map, stats, transport, storage, advertise: chooseAdvertisedUrl(options) }
   const open = (): Promise<OpenNode<M>> =>
-    openNode(service, { ...options, map, stats, transport, storage, meetsOtherGroups: true, advertise })
+    openNode(service, { ...Object.fromEntries(inherited), ...own, meetsOtherGroups: true })
 
   return port === undefined ? open() : respondDuringReplay({ port, host, log }, open)
 }
