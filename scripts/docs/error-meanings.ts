@@ -31,6 +31,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'node-unverified':
     '`recover`: a missing node responds, but its certificate or its response does not rule out a majority. Stop that node.',
   'no-page': 'The web page is not built.',
+  'deadline-exceeded': 'The group did not respond to this node in time. Ask again, or ask another node.',
   'no-quorum': 'This node has no majority. Ask another node, or read with `?stale=true`.',
   'states-differ':
     'The nodes have different states, and none has a majority. Only stale reads work until an operator repairs the group.',

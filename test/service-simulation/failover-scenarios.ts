@@ -25,6 +25,17 @@ export const failoverScenarios: Scenarios = {
     },
   ),
 
+  'a call with a token that no node knows waits out a stall, and is then denied': scenario(
+    bothChannelsWith({ failureDetectionMs: 23_400 }),
+    async (scene) => {
+      const store = new StoreClient({ ...scene.options, token: 'revoked' })
+      void scene.cluster.stall()
+
+      const outcomes = [scene.attempt(() => store.get('a')), scene.attempt(() => store.put('a', '1'))]
+      assert.deepEqual(await Promise.all(outcomes), Array(2).fill('unauthorized (unapplied)'))
+    },
+  ),
+
   'a call waits out a slow handshake after a stall, whenever the stall ends': scenario(
     [20_000, 21_000, 22_000, 23_000].map((failureDetectionMs) => ({ failureDetectionMs })),
     async (scene) => {

@@ -198,9 +198,9 @@ export class Admission {
       if (admitted !== null) return markAdmitted(socket, admitted)
     }
 
-    let isUpToDate = false
+    let catchUp: CatchUp | 'skipped' = 'skipped'
     if (presented !== null) {
-      if (mustCatchUp(node, presented, mayChange)) isUpToDate = await tryCatchUp(node)
+      if (mustCatchUp(node, presented, mayChange)) catchUp = await tryCatchUp(node)
 
       const admitted = this.#admitCredential(presented)
       if (admitted !== null) return markAdmitted(socket, admitted)
@@ -208,11 +208,11 @@ export class Admission {
 
     // A node that is behind may not know a valid token yet. It must not admit the holder as `anybody`,
     // because the holder would lose its sessions.
-    if (insecure && !mayBeUser && (isUpToDate || !isUnknownGroupToken(node, token))) {
+    if (insecure && !mayBeUser && (catchUp === 'done' || !isUnknownGroupToken(node, token))) {
       return markAdmitted(socket, { identity: anybody, isDeliberate: false, checkAgain: alwaysValid })
     }
 
-    if (presented !== null) throw explainDenial(node, presented, { isUpToDate })
+    if (presented !== null) throw explainDenial(node, presented, catchUp)
 
     const shortMessage = 'This request needs an access token'
     throw unauthorized(`${shortMessage}. In HTTP, send it as Authorization: Bearer TOKEN`, { shortMessage })
@@ -251,7 +251,7 @@ export class Admission {
     const isDeliberate = kind === 'token'
     return this.#withWatch(
       { identity, credential: sha256, isDeliberate },
-      { findEnd, deny: () => explainDenial(node, presented, { isUpToDate: true }) },
+      { findEnd, deny: () => explainDenial(node, presented, 'done') },
     )
   }
 
@@ -355,31 +355,41 @@ function mustCatchUp(
   return mayChange && !node.replica.hasQuorum
 }
 
-/** Waits until the replica has everything that the group has confirmed. Returns false if that fails. */
-async function tryCatchUp(node: AdmissionHost): Promise<boolean> {
+type CatchUp = 'done' | 'timed-out' | 'failed'
+
+/** Waits until the replica has everything that the group has confirmed. */
+async function tryCatchUp(node: AdmissionHost): Promise<CatchUp> {
   try {
     await node.barrier()
-    return true
+    return 'done'
   } catch (error) {
-    if (error instanceof QuorateError) return false
-    throw error
+    if (!(error instanceof QuorateError)) throw error
+    return error.code === 'DeadlineExceeded' ? 'timed-out' : 'failed'
   }
 }
 
 function explainDenial(
   { identities }: AdmissionHost,
   { kind, sha256 }: PresentedCredential,
-  { isUpToDate }: { readonly isUpToDate: boolean },
+  catchUp: CatchUp | 'skipped',
 ): RequestError {
   const expiresAtMs = identities.find(kind, sha256)?.expiresAtMs ?? null
   if (expiresAtMs !== null) {
     return unauthorized(`The ${kind} expired at ${new Date(expiresAtMs).toISOString()}`)
   }
-  if (isUpToDate) return unauthorized(`The ${kind} is unknown, or was revoked`)
+  if (catchUp === 'done') return unauthorized(`The ${kind} is unknown, or was revoked`)
 
   // A 401 would make the client give up, even though another node may know the credential.
+  const details = { outcome: 'unapplied' }
+
+  // After `no-quorum`, the client would not wait for the end of a stall (C3.7).
+  if (catchUp === 'timed-out') {
+    const message = `This node does not know the ${kind}, and the group did not respond in time. Ask again`
+    return new RequestError(503, 'deadline-exceeded', message, { details })
+  }
+
   const message = `This node does not know the ${kind}, and has no majority to ask. Ask another node`
-  return new RequestError(503, 'no-quorum', message, { details: { outcome: 'unapplied' } })
+  return new RequestError(503, 'no-quorum', message, { details })
 }
 
 const unauthorized = (message: string, details: object = {}): RequestError =>
