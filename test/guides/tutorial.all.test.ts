@@ -173,14 +173,14 @@ test("the replica runs in the page's unit, whose watchdog restarts it when it ha
 
   // Debian's corosync.conf describes a cluster of one host.
   await run('tar', ['--create', '--file', 'reminders.tar', '--exclude', '.quorate', 'reminders'], folder)
-  host.write('/root/reminders.tar', readFileSync(join(folder, 'reminders.tar')))
+  host.write('/opt/reminders.tar', readFileSync(join(folder, 'reminders.tar')))
   host.write('/usr/bin/node', readFileSync(process.execPath))
   host.write(
     '/etc/systemd/system/reminders.service',
     blocks.find(({ language }) => language === 'ini')?.text ?? '',
   )
   await host.run(
-    'chmod +x /usr/bin/node; tar --extract --file reminders.tar -C /opt; apt install corosync libatomic1 curl',
+    'chmod +x /usr/bin/node; tar --extract --file /opt/reminders.tar -C /opt; apt install corosync libatomic1 curl',
   )
   await host.run(blocks.find(({ marks }) => marks.includes('on-host'))?.text ?? 'false')
 
