@@ -207,6 +207,12 @@ export const faultsInMachine = {
     file: 'machine/state/timers.ts',
     text: ' - countedMs',
   },
+  'leases-without-margin': {
+    rule: 'R11.15',
+    fault: 'A lease that a lagging member has renewed expires before its TTL has passed.',
+    file: 'machine/state/timers.ts',
+    text: ' + (isLease(timer) ? marginMs : 0)',
+  },
   'views-use-up-leases': {
     rule: 'R11.12',
     fault: 'An outage with many rounds expires the leases of living holders.',

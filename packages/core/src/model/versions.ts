@@ -12,7 +12,7 @@ export interface Versions {
 /** The protocol versions that this build supports. machine/run/entry-rules.ts says how they differ. */
 export const protocolVersions: { readonly lowest: number; readonly highest: number } = {
   lowest: 1,
-  highest: 4,
+  highest: 5,
 }
 
 /** The sorted names of one machine version, each with its kind, such as `command 'buy'`. */

@@ -196,8 +196,8 @@ export type When =
   | { readonly afterMs: number }
   /**
    * A lease: like `afterMs`, but time in which the group could not commit does not count, because nobody
-   * could renew. Schedule the same key again to renew it. A renewal never shortens a lease: for that, cancel
-   * it first.
+   * could renew, and it fires half a second late, because the nodes' clocks differ. Schedule the same key again
+   * to renew it. A renewal never shortens a lease: for that, cancel it first.
    */
   | { readonly ttlMs: number }
   /** A time of day. */

@@ -51,6 +51,9 @@ export interface EntryRules {
 
   /** Whether a cron timer records which rules of its time zone its times follow (cron/zone-rules.ts). */
   readonly cronFollowsZoneRules: boolean
+
+  /** How long after its due time a lease expires, because the members' clocks differ (R11.15). */
+  readonly leaseMarginMs: number
 }
 
 const prerelease: EntryRules = {
@@ -69,6 +72,7 @@ const prerelease: EntryRules = {
   checksSchedules: false,
   schedulesTakeInstants: false,
   cronFollowsZoneRules: false,
+  leaseMarginMs: 0,
 }
 const protocol1: EntryRules = { ...prerelease, timersExceedEffectsMax: true }
 const protocol2: EntryRules = {
@@ -90,11 +94,13 @@ const protocol4: EntryRules = {
   schedulesTakeInstants: true,
   cronFollowsZoneRules: true,
 }
+const protocol5: EntryRules = { ...protocol4, leaseMarginMs: 500 }
 
 /** Returns the rules for the entries that follow a VIEW entry with this group id and these versions. */
 export function findEntryRules(id: GroupId | null, { protocol }: Versions): EntryRules {
   if (isPrerelease(id)) return prerelease
   if (protocol < 2) return protocol1
   if (protocol < 3) return protocol2
-  return protocol < 4 ? protocol3 : protocol4
+  if (protocol < 4) return protocol3
+  return protocol < 5 ? protocol4 : protocol5
 }

@@ -31,13 +31,14 @@ export class DueTimers implements CommandSource {
 
   /**
    * @param offsetMs the time of day minus cluster time
+   * @param marginMs how long after their due time leases fire
    * @param limit maximum number of timers to fire
    */
-  constructor(timers: Timers, nowMs: number, offsetMs: number, limit?: number) {
+  constructor(timers: Timers, nowMs: number, offsetMs: number, marginMs: number, limit?: number) {
     this.#timers = timers
     this.#nowMs = nowMs
     this.#timeOfDayMs = nowMs + offsetMs
-    this.#due = timers.due(nowMs, offsetMs, limit)
+    this.#due = timers.due(nowMs, offsetMs, marginMs, limit)
   }
 
   get count(): number {

@@ -87,17 +87,17 @@ export class EntryRunner {
 
   *#fireTimers(): Steps<void> {
     const { timers, limits } = this.#group
-    const { now, timeOfDay } = this.#context
+    const { now, timeOfDay, rules } = this.#context
     const oldOffsetMs = this.#group.timeOfDay.offsetMs
     const offsetMs = timeOfDay - now
 
     // When the time of day is set back, cron times that had already passed can come around again.
     if (offsetMs < oldOffsetMs - clockSetbackToleranceMs) timers.restartCrons(now + oldOffsetMs, timeOfDay)
 
-    if (timers.nextMs(offsetMs) > now) return
+    if (timers.nextMs(offsetMs, rules.leaseMarginMs) > now) return
 
     this.#context.beginPhase('timers')
-    const dueTimers = new DueTimers(timers, now, offsetMs, limits.timersPerEntryMax)
+    const dueTimers = new DueTimers(timers, now, offsetMs, rules.leaseMarginMs, limits.timersPerEntryMax)
     const responses = yield* this.#callMachine(dueTimers)
     dueTimers.finish(responses)
   }

@@ -1,8 +1,9 @@
-// Timers with a TTL (R11.12).
+// Timers with a TTL (R11.12, R11.15).
 
 import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { protocolVersions } from '../../model/versions.ts'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { StateOf } from '../define/machine.ts'
@@ -42,13 +43,13 @@ class Group extends TestGroup<StateOf<typeof machine>> {
   nowMs = 0
   ticks = 0
 
-  constructor(State = ReplicatedState) {
+  constructor(State = ReplicatedState, protocol = protocolVersions.highest) {
     super(machine, { State })
-    this.install(1)
+    this.install(1, protocol)
   }
 
-  install(version: number): void {
-    this.apply(view({ participants: [process(1)], timeMs: this.nowMs, version }))
+  install(version: number, protocol = protocolVersions.highest): void {
+    this.apply(view({ participants: [process(1)], timeMs: this.nowMs, version, protocol }))
   }
 
   submit(...command: Submitted) {
@@ -92,8 +93,8 @@ class Group extends TestGroup<StateOf<typeof machine>> {
 
 test('a lease expires after its TTL, and ticks once per second during its last half or last 30 s', () => {
   for (const [ttlMs, ticks] of [
-    [10_000, 6],
-    [3_600_000, 31],
+    [10_000, 7],
+    [3_600_000, 32],
   ] as const) {
     const group = new Group()
 
@@ -105,6 +106,59 @@ test('a lease expires after its TTL, and ticks once per second during its last h
       [[['a', ttlMs]], ticks, null],
     )
   }
+})
+
+testRule(
+  test,
+  'a lease lasts its TTL although the member that granted it is half a second behind',
+  'leases-without-margin',
+  (Replicated) => {
+    for (const entry of ['tick', 'command', 'view']) {
+      const group = new Group(Replicated)
+      const { fired } = group.replicated.state
+
+      group.set('a', { ttlMs: 3_000 })
+      group.nowMs += 500
+      group.advance(2_999)
+
+      if (entry === 'tick') group.stall(0)
+      if (entry === 'command') group.submit('cancel', 'b')
+      if (entry === 'view') group.install(1)
+      equal(group.replicated.state.fired, fired, entry)
+
+      group.restart()
+      group.advance(1)
+      equal(group.replicated.state.fired, [['a', 3_000]], entry)
+    }
+  },
+)
+
+test('a lease in its margin does not delay other timers, and can be renewed', () => {
+  const group = new Group()
+
+  group.set('lease', { ttlMs: 1_000 })
+  group.set('timer', { afterMs: 1_100 })
+  group.advance(1_100)
+  group.set('lease', { ttlMs: 1_000 })
+  group.advance(1_000)
+
+  equal(group.replicated.state.fired, [['timer', 1_100]])
+})
+
+test('leases have no margin before protocol version 5, and pending ones get it at the switch', () => {
+  const group = new Group(ReplicatedState, 4)
+
+  group.set('old', { ttlMs: 1_000 })
+  group.set('pending', { ttlMs: 2_000 })
+  group.advance(1_000)
+  equal(group.replicated.state.fired, [['old', 1_000]])
+
+  group.install(1, 5)
+  group.advance(1_499)
+  is(group.expiry('pending'), 2_000)
+
+  group.advance(1)
+  is(group.expiry('pending'), undefined)
 })
 
 test('a lease causes no TICK if it is renewed in time or expires far in the future', () => {
@@ -208,7 +262,7 @@ testRule(
       const group = new Group(Replicated)
 
       group.set('a', { ttlMs: 10_000 })
-      group.advance(10_000 + 12 * commitMs, commitMs)
+      group.advance(10_500 + 13 * commitMs, commitMs)
 
       is(group.replicated.state.fired.length, 1, `commits of ${commitMs} ms`)
     }

@@ -19,7 +19,7 @@ import type { EntryBody, Index, ViewBody } from '../../model/entry.ts'
 import { type GroupId, sameGroup } from '../../model/group.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import { type TimeOfDay, timeOfDayAfter } from '../../model/time-of-day.ts'
-import type { AgreedVersions } from '../../model/versions.ts'
+import type { AgreedVersions, Versions } from '../../model/versions.ts'
 import type { CronRequest } from '../cron/cron.ts'
 import { localZoneRules } from '../cron/zone-rules.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
@@ -34,7 +34,7 @@ import type { Effects } from '../effects/effects.ts'
 import type { HistoryLog } from '../history/history-log.ts'
 import type { ApplicationState, ReadableApplication } from '../run/application-state.ts'
 import { EntryContext, type EntryContextOptions } from '../run/context.ts'
-import { findEntryRules } from '../run/entry-rules.ts'
+import { type EntryRules, findEntryRules } from '../run/entry-rules.ts'
 import { explain, type MachineFailure } from '../run/machine-failure.ts'
 import { Pacer, runSteps, type Steps } from '../run/pacer.ts'
 import { type CommandOutcome, listOutcomes } from '../run/responses.ts'
@@ -98,6 +98,9 @@ interface ReplicatedStateOptions {
   readonly guard?: boolean | undefined
 
   readonly history?: HistoryLog | null
+
+  /** Whether a test stamps all entries by the same clock, so that leases need no margin (R11.15). */
+  readonly hasOneClock?: boolean
 }
 
 /** The state that readers see while an entry is paused. */
@@ -112,6 +115,7 @@ const none: readonly never[] = []
 export class ReplicatedState<State = unknown> {
   readonly #machine: Machine<State>
   readonly #history: HistoryLog | null
+  readonly #hasOneClock: boolean
   readonly #leafCache = new LeafCache()
   #application: ApplicationState
   #group: GroupState
@@ -123,9 +127,10 @@ export class ReplicatedState<State = unknown> {
   #checkpoint: Checkpoint | null = null
 
   constructor(machine: Machine<State>, options: ReplicatedStateOptions = {}) {
-    const { guard = false, history = null } = options
+    const { guard = false, history = null, hasOneClock = false } = options
     this.#machine = machine
     this.#history = history
+    this.#hasOneClock = hasOneClock
     this.#group = emptyGroupState(guard)
     this.#application = machine.open()
 
@@ -141,6 +146,11 @@ export class ReplicatedState<State = unknown> {
 
   get #readableApplication(): ReadableApplication {
     return this.#checkpoint?.application ?? this.#application
+  }
+
+  #findRules(id: GroupId | null, versions: Versions): EntryRules {
+    const rules = findEntryRules(id, versions)
+    return this.#hasOneClock ? { ...rules, leaseMarginMs: 0 } : rules
   }
 
   /** The application's state, frozen. */
@@ -173,6 +183,12 @@ export class ReplicatedState<State = unknown> {
     return this.#group.timeOfDay.offsetMs
   }
 
+  /** How long after its due time a lease expires (R11.15). */
+  get leaseMarginMs(): number {
+    const { id, versions } = this.#readableGroup
+    return this.#findRules(id, versions).leaseMarginMs
+  }
+
   /**
    * Next cluster time at which a timer or a pulse (see timers.ts, R11.12) is due, an effect's lease expires,
    * an effect can be assigned, or idempotency keys must be dropped; `null` if there is none.
@@ -180,7 +196,7 @@ export class ReplicatedState<State = unknown> {
   get nextTimerMs(): number | null {
     const { timers, effects, keys, timeMs } = this.#readableGroup
     const nextMs = Math.min(
-      timers.nextMs(this.timeOfDayOffsetMs),
+      timers.nextMs(this.timeOfDayOffsetMs, this.leaseMarginMs),
       timers.nextPulseMs(timeMs),
       effects.nextMs,
       keys.nextMs,
@@ -479,7 +495,7 @@ export class ReplicatedState<State = unknown> {
       effects,
       metadata,
       limits,
-      rules: findEntryRules(group.id, versions),
+      rules: this.#findRules(group.id, versions),
       application: this.#application,
     }
   }

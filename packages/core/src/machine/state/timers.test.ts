@@ -43,8 +43,8 @@ test('timers fire in time order, with ties broken by scheduling order', () => {
   }
 
   // The argument 0, here and below, is the offset of the time of day from cluster time.
-  assert.is(timers.nextMs(0), 10)
-  assert.equal(keys(timers.due(30, 0)), ['b', 'a', 'c'])
+  assert.is(timers.nextMs(0, 0), 10)
+  assert.equal(keys(timers.due(30, 0, 0)), ['b', 'a', 'c'])
   assert.equal(keys(timers.all()), ['b', 'a', 'c', 'd'])
 })
 
@@ -54,16 +54,16 @@ test('a timer is no longer scheduled once it is replaced, removed or cancelled',
   schedule(timers, 'a', 10)
   const [old] = timers.all()
   schedule(timers, 'a', 20)
-  assert.equal(timers.due(15, 0), [])
+  assert.equal(timers.due(15, 0, 0), [])
   assert.not(remove(timers, old))
 
-  const [due] = timers.due(20, 0)
+  const [due] = timers.due(20, 0, 0)
   assert.ok(remove(timers, due))
   assert.not(remove(timers, due))
 
   schedule(timers, 'b', 5)
   timers.cancel('b')
-  assert.is(timers.nextMs(0), Number.POSITIVE_INFINITY)
+  assert.is(timers.nextMs(0, 0), Number.POSITIVE_INFINITY)
 })
 
 test('a rollback undoes all changes since an earlier changeCount', () => {
@@ -90,7 +90,7 @@ test('a rollback undoes all changes since an earlier changeCount', () => {
       postponedMs: null,
     },
   ])
-  assert.is(timers.nextMs(0), 10)
+  assert.is(timers.nextMs(0, 0), 10)
   assert.is(timers.scheduled, 1)
 })
 
@@ -104,12 +104,15 @@ test('after random changes, the due timers are the same as in a plain list', () 
       const offsetMs = choose(40) - 20
       const clusterAt = ({ atMs, isTimeOfDay }: Timer): number => (isTimeOfDay ? atMs - offsetMs : atMs)
       const all = [...timers.all()].sort((a, b) => clusterAt(a) - clusterAt(b) || a.sequence - b.sequence)
-      assert.is(timers.nextMs(offsetMs), all[0] === undefined ? Number.POSITIVE_INFINITY : clusterAt(all[0]))
+      assert.is(
+        timers.nextMs(offsetMs, 0),
+        all[0] === undefined ? Number.POSITIVE_INFINITY : clusterAt(all[0]),
+      )
 
       const nowMs = choose(100)
       const due = all.filter((timer) => clusterAt(timer) <= nowMs)
-      assert.equal(timers.due(nowMs, offsetMs), due)
-      assert.equal(timers.due(nowMs, offsetMs, 2), due.slice(0, 2))
+      assert.equal(timers.due(nowMs, offsetMs, 0), due)
+      assert.equal(timers.due(nowMs, offsetMs, 0, 2), due.slice(0, 2))
     }
   }
 })
@@ -124,7 +127,7 @@ function changeAtRandom(timers: Timers, choose: (count: number) => number): void
   }
 
   if (choose(3) === 0) timers.journal.rollback(mark)
-  else if (choose(2) === 0) for (const timer of timers.due(choose(60), 0)) remove(timers, timer)
+  else if (choose(2) === 0) for (const timer of timers.due(choose(60), 0, 0)) remove(timers, timer)
   timers.journal.finalize()
 }
 

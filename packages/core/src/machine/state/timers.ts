@@ -9,6 +9,9 @@
 // - Lease time, which is cluster time minus all stalls. A lease must not run out while the group cannot
 //   commit, because its holder has no way to renew it (R11.12).
 //
+// A lease fires only `marginMs` after its due time, because the member that stamped its last renewal may have
+// been behind the one whose entry expires it (R11.15).
+//
 // To tell a stall from an idle period, the group "watches" a lease that is close to expiry: it commits an
 // entry, called a pulse, at regular intervals, and concludes from a late pulse that it has stalled.
 //
@@ -143,15 +146,20 @@ export class Timers {
     const queues = prefix === '' ? this.#queues : this.#ensureQueues(prefix)
 
     yield* queues.postponed.keys()
-    yield* this.#byDueTime(queues, offsetMs)
+    yield* this.#byDueTime(queues, offsetMs, 0)
   }
 
   /** Returns up to `limit` due timers in firing order, with postponed ones last. They stay scheduled. */
-  due(nowMs: number, offsetMs: number, limit: number = Number.POSITIVE_INFINITY): readonly Timer[] {
+  due(
+    nowMs: number,
+    offsetMs: number,
+    marginMs: number,
+    limit: number = Number.POSITIVE_INFINITY,
+  ): readonly Timer[] {
     const due: Timer[] = []
-    for (const timer of this.#byDueTime(this.#queues, offsetMs)) {
+    for (const timer of this.#byDueTime(this.#queues, offsetMs, marginMs)) {
       const clockMs = timer.isTimeOfDay ? nowMs + offsetMs : nowMs
-      if (this.dueMsOf(timer) > clockMs || due.length === limit) break
+      if (this.#firingMsOf(timer, marginMs) > clockMs || due.length === limit) break
       due.push(timer)
     }
 
@@ -166,17 +174,17 @@ export class Timers {
   }
 
   /** Returns the cluster time at which the next timer fires or is retried, or `Infinity`. */
-  nextMs(offsetMs: number): number {
-    return Math.min(this.nextDueMs(offsetMs), this.#nextRetryMs)
+  nextMs(offsetMs: number, marginMs: number): number {
+    return Math.min(this.nextDueMs(offsetMs, marginMs), this.#nextRetryMs)
   }
 
   /** Like `nextMs`, but ignores postponed timers. */
-  nextDueMs(offsetMs: number): number {
+  nextDueMs(offsetMs: number, marginMs: number): number {
     const { cluster, timeOfDay, lease } = this.#queues
     return Math.min(
-      this.#clusterTimeOf(cluster.minKey(), offsetMs),
-      this.#clusterTimeOf(timeOfDay.minKey(), offsetMs),
-      this.#clusterTimeOf(lease.minKey(), offsetMs),
+      this.#clusterTimeOf(cluster.minKey(), offsetMs, marginMs),
+      this.#clusterTimeOf(timeOfDay.minKey(), offsetMs, marginMs),
+      this.#clusterTimeOf(lease.minKey(), offsetMs, marginMs),
     )
   }
 
@@ -325,10 +333,14 @@ export class Timers {
   }
 
   /** Merges the queues of the three clocks into firing order. */
-  *#byDueTime({ cluster, timeOfDay, lease }: TimerQueues, offsetMs: number): Generator<Timer, undefined> {
+  *#byDueTime(
+    { cluster, timeOfDay, lease }: TimerQueues,
+    offsetMs: number,
+    marginMs: number,
+  ): Generator<Timer, undefined> {
     const isBefore = (a: Timer, b: Timer): boolean => {
-      const aMs = this.#clusterTimeOf(a, offsetMs)
-      const bMs = this.#clusterTimeOf(b, offsetMs)
+      const aMs = this.#clusterTimeOf(a, offsetMs, marginMs)
+      const bMs = this.#clusterTimeOf(b, offsetMs, marginMs)
       return aMs === bMs ? a.sequence < b.sequence : aMs < bMs
     }
 
@@ -345,9 +357,13 @@ export class Timers {
     return (Math.floor(lastPostponedMs / retryIntervalMs) + 1) * retryIntervalMs
   }
 
-  #clusterTimeOf(timer: Timer | undefined, offsetMs: number): number {
+  #clusterTimeOf(timer: Timer | undefined, offsetMs: number, marginMs: number): number {
     if (timer === undefined) return Number.POSITIVE_INFINITY
-    return this.dueMsOf(timer) - (timer.isTimeOfDay ? offsetMs : 0)
+    return this.#firingMsOf(timer, marginMs) - (timer.isTimeOfDay ? offsetMs : 0)
+  }
+
+  #firingMsOf(timer: Timer, marginMs: number): number {
+    return this.dueMsOf(timer) + (isLease(timer) ? marginMs : 0)
   }
 
   /** Stores or deletes a timer, and journals the change so that it can be undone. */

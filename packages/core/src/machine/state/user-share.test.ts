@@ -216,7 +216,7 @@ test("lease expiries, done callbacks and other callers' timers do not wait for t
   group.start('root', { chain: ['after'], load: 'effects' })
   group.fillEffects()
   group.limitMemory(1)
-  group.pass(1_000)
+  group.pass(1_500)
 
   is(group.finished.length, 3)
 })
@@ -239,7 +239,7 @@ testRule(
 
         group.start(name, { chain, load }, 30)
 
-        not.throws(() => group.pass(1_000))
+        not.throws(() => group.pass(1_500))
         is(group.finished.length, 30, `${load} through ${chain}`)
 
         // The migration schedules a timer.

@@ -58,7 +58,7 @@ export function collectFacts(runtime: ReplicaRuntime): StatusFacts {
     versions: { protocol: versions.protocol, machine: versions.machine },
     memory: collectMemoryStatus(runtime),
     timers: {
-      lateMs: Math.max(0, nowMs - timers.nextDueMs(replicated.timeOfDayOffsetMs)),
+      lateMs: Math.max(0, nowMs - timers.nextDueMs(replicated.timeOfDayOffsetMs, replicated.leaseMarginMs)),
       postponed: timers.postponedCount,
     },
 

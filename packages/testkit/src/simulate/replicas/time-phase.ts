@@ -36,6 +36,9 @@ const unlimited = Number.POSITIVE_INFINITY
 /** Two estimates of cluster time can differ by this much without being noticed (R11.13). */
 const skewMs = 1000
 
+/** A lease expires this long after its due time (R11.15). */
+const leaseMarginMs = 500
+
 /** One fast clock can advance cluster time by this much (R11.9). */
 const leapMs = 5000
 
@@ -210,11 +213,14 @@ export class TimePhase {
   *#slowDownDisks(): Script {
     const syncMs = this.#random.pick(diskSyncsMs)
 
-    // R11.12 allows two commits for each watched second, and two more. A commit may have to wait for the
+    // R11.12 allows two commits for each watched second, and three more. A commit may have to wait for the
     // previous sync.
-    const allowedDelayMs = (shortTtlMs / 1000 + 2) * 2 * syncMs
+    const allowedDelayMs = (shortTtlMs / 1000 + 3) * 2 * syncMs
     const dueMs = this.#nowMs + shortTtlMs
-    this.#leases.expectExpiry('abandoned', { earliestMs: dueMs - skewMs, latestMs: dueMs + allowedDelayMs })
+    this.#leases.expectExpiry('abandoned', {
+      earliestMs: dueMs,
+      latestMs: dueMs + leaseMarginMs + allowedDelayMs,
+    })
     yield* this.#requestLease(this.#drawNode(), 'abandoned', shortTtlMs)
 
     const traffic = this.#random.oneIn(2) ? this.#generateTraffic() : null
@@ -254,8 +260,8 @@ export class TimePhase {
 
   /** Acquires a lease and waits for it to expire, while the culprit's clock runs at `rate` (R11.7). */
   *#abandonLease(rate: number): Script {
-    const shortestMs = rate > 1 ? shortTtlMs / rate - leapMs : shortTtlMs - skewMs
-    const longestMs = shortTtlMs / Math.min(1, rate)
+    const shortestMs = rate > 1 ? shortTtlMs / rate - leapMs : shortTtlMs - skewMs + leaseMarginMs
+    const longestMs = (shortTtlMs + leaseMarginMs) / Math.min(1, rate)
     this.#leases.expectExpiry('abandoned', {
       earliestMs: this.#nowMs + shortestMs,
       latestMs: this.#nowMs + longestMs + expiryDelayMs,

@@ -64,7 +64,7 @@ test('a node can roll back while the upgrade is held, and releasing the hold swi
   await install(older, 2)
   match(await run('status'), /VERSION\n1 .* 2\n2 .* 1\n3 .* 2\n\nThe group stays at version 1/)
   match(await run('upgrade', 'release'), /^0: The group runs version 1\. .* new build: 2\.$/)
-  is(await run('upgrade', 'hold', '--json'), '0: {"machineVersion":1,"protocolVersion":4,"isHeld":true}')
+  is(await run('upgrade', 'hold', '--json'), '0: {"machineVersion":1,"protocolVersion":5,"isHeld":true}')
 
   await install(newer, 2)
   is(await run('upgrade', 'release'), '0: The group runs version 2.')
