@@ -153,6 +153,7 @@ async function openClients() {
 
   return Object.assign(resources, {
     urls: options.urls,
+    nodes: resources.adopt(new Nodes(options.urls, options), (nodes) => nodes.close()),
     store: resources.use(new StoreClient(options)),
     jobs: resources.use(new JobClient(options)),
     locks: resources.use(new LockClient(options)),
@@ -162,7 +163,7 @@ async function openClients() {
 
 test('every call of every client rejects an unknown option before it sends anything', async () => {
   await using clients = await openClients()
-  const { urls, store, jobs, locks, connection } = clients
+  const { urls, nodes, store, jobs, locks, connection } = clients
   const session = await locks.openSession()
   const lock = await session.acquire('held')
   const withUrls = (options: object) => ({ urls, ...options })
@@ -171,6 +172,7 @@ test('every call of every client rejects an unknown option before it sends anyth
     connect: (options) => connect(urls, options),
     downloadBackup: (options) => downloadBackup(withUrls(options)),
     'new Nodes': (options) => new Nodes(urls, options),
+    'Nodes.ask': (options) => nodes.ask({ method: 'GET', path: '/healthz' }, options),
     'new StoreClient': (options) => new StoreClient(withUrls(options)),
     'new JobClient': (options) => new JobClient(withUrls(options)),
     'new LockClient': (options) => new LockClient(withUrls(options)),

@@ -5,7 +5,6 @@
 // to docs/internals/calls.md.
 
 import type { OptionNames } from '@quorate/util'
-import { checkSignalOption } from './abort.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
 import type { FailureKind } from './channels/transport.ts'
 import { Credentials } from './credentials.ts'
@@ -66,6 +65,8 @@ export const clientOptionNames: OptionNames<ClientOptions> = {
   warn: true,
   onWait: true,
 }
+
+const retryOptionNames: OptionNames<RetryOptions> = { signal: true, untilMs: true, responseTimeoutMs: true }
 
 /** How long a request may wait before the user is told about it. */
 export const longWaitMs = 5_000
@@ -179,7 +180,7 @@ export class Nodes {
     options: RetryOptions = {},
     policy: Policy = policies.plain,
   ): Promise<FinalResponse> {
-    checkSignalOption(options)
+    checkOptions(options, retryOptionNames)
     const request = typeof next === 'function' ? await next(null) : next
     const nextRequest = typeof next === 'function' ? next : null
 

@@ -63,7 +63,7 @@ export class Commands {
     options: SendOptions = this.retryOptions(),
   ): Promise<ResultOf<LockCommands[Name]>> {
     const { calls, session } = this
-    const { holdMs, insists, ...retry } = options
+    const { holdMs, insists, signal, untilMs, responseTimeoutMs } = options
 
     // The generation of this command's latest attempt.
     let generation = this.#generation
@@ -88,7 +88,7 @@ export class Commands {
     })
 
     try {
-      return calls.read(await calls.nodes.ask(next, retry, policy))
+      return calls.read(await calls.nodes.ask(next, { signal, untilMs, responseTimeoutMs }, policy))
     } catch (error) {
       if (!isUnapplied(error)) this.#supersede(generation)
       this.#endLeaseIfSessionEnded(error)
