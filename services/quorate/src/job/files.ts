@@ -179,7 +179,7 @@ async function importCrontabs(path: string, options: ImportOptions, io: Io): Pro
   for (const file of await selectCrontabs(path, io)) {
     const hasUsers = options.system ?? isSystemCrontab(file)
     const user = options.user ?? findCrontabOwner(file)
-    const crontab = await readText(file, io)
+    const crontab = await readCrontab(file, io)
     if (!hasUsers && user === undefined) throw unknownKindError(file)
 
     const heading = file === path ? '' : `# From ${plain(file)}\n`
@@ -245,6 +245,15 @@ function isReadByCron(file: string): boolean {
 
   // In /etc/cron.d, Debian's cron skips names with a dot, like backup.dpkg-old. A user name may contain one.
   return /^[\w-]+$/.test(basename(file)) || findCrontabOwner(file) !== undefined
+}
+
+/** A carriage return may be part of a command, so it cannot simply count as a line break. */
+async function readCrontab(file: string, io: Io): Promise<string> {
+  const crontab = await readText(file, io)
+  if (crontab.includes('\n') || !crontab.includes('\r')) return crontab
+
+  const message = `The lines of ${describeFile(file)} end with carriage returns. Convert them with tr '\\r' '\\n'`
+  throw new CliError(exitCodes.failure, message)
 }
 
 async function readText(file: string, io: Io): Promise<string> {

@@ -55,6 +55,15 @@ async function runWithInput(input: string, ...args: string[]) {
 const importCrontab = (crontab: string, ...options: string[]) =>
   runWithInput(crontab, 'import', 'crontab', '-', '--time-zone', 'UTC', ...options)
 
+test('a crontab whose lines end with carriage returns is rejected, and the message names them', async () => {
+  for (const crontab of ['# Nightly\r0 2 * * * a\r', '0 2 * * * a\r0 3 * * * b\r']) {
+    const { code, text, problems } = await importCrontab(crontab, '--user=ann')
+
+    equal([code, text], [1, ''])
+    match(problems, /carriage returns/)
+  }
+})
+
 const misleadingJobs = [
   { fields: { timeZone: 'BST' }, option: '--time-zone=BST', problem: /'BST' is ambiguous.*Europe\/London/ },
   { fields: { directory: 'tmp' }, option: '--directory=tmp', problem: /must be an absolute path/ },
