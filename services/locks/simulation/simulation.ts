@@ -23,6 +23,12 @@ import { type ReadonlyLockState, type Request, requestKey, type Want } from '../
  */
 const scale = { nodes: 3, learners: 0, steps: 200 }
 
+/** A lease expires this long after its TTL (R11.15). */
+const leaseMarginMs = 500
+
+/** A gap of this length between two entries postpones all leases (R11.12). */
+const stallMsMin = 1_500
+
 export default function play(seeds: { readonly seed: number; readonly seeds: number }): SimulationResult {
   let clients = new Clients()
   let checker = new InvariantChecker(clients)
@@ -174,6 +180,8 @@ class InvariantChecker {
 
   /** Index of the last entry whose state was checked. */
   #checkedStateIndex = 0
+  #checkedStateMs: number | null = null
+  #stallEndMs = 0
 
   /** Index of the last entry whose events were checked. */
   #checkedEventsIndex = 0
@@ -237,7 +245,14 @@ class InvariantChecker {
     if (index <= this.#checkedStateIndex) return undefined
     this.#checkedStateIndex = index
 
-    assertInvariants(state, `entry ${index}`, nowMs)
+    const gapMs = nowMs - (this.#checkedStateMs ?? nowMs)
+    if (gapMs >= stallMsMin) this.#stallEndMs = nowMs
+    this.#checkedStateMs = nowMs
+
+    // A session may survive one more entry, because an entry that switches versions fires no timers.
+    const mayBePostponed = nowMs - gapMs < this.#stallEndMs + ttlMs + leaseMarginMs
+    const lateMsMax = mayBePostponed ? Number.POSITIVE_INFINITY : leaseMarginMs + gapMs
+    assertInvariants(state, `entry ${index}`, nowMs, lateMsMax)
 
     const requests = [...state.requests].map(([, request]) => request as Request)
     this.#firstSeenAt = new Map(

@@ -39,9 +39,10 @@ class InvariantError extends Error {}
  *
  * @param when identifies the check in the error message, such as `seed 1, step 2`
  * @param nowMs cluster time
+ * @param lateMsMax how long a session may outlive its TTL, because of a lease's margin or a stall
  * @throws {InvariantError} if an invariant is broken
  */
-export function assertInvariants(state: CheckedState, when: string, nowMs: number): void {
+export function assertInvariants(state: CheckedState, when: string, nowMs: number, lateMsMax = 0): void {
   const requests = [...state.requests].map(([, request]) => request as Request)
   const byLock = groupByLock(requests)
   const check: Check = (condition, message) => {
@@ -52,7 +53,7 @@ export function assertInvariants(state: CheckedState, when: string, nowMs: numbe
   checkNoMissedGrants(state, byLock, nowMs, check)
   checkTokens(requests, state.lastToken, check)
   checkTokenTable(state, requests, check)
-  checkSessions(state, requests, nowMs, check)
+  checkSessions(state, requests, nowMs - lateMsMax, check)
   checkWaitingCount(state, requests, check)
   checkBytes(state, check)
 }
