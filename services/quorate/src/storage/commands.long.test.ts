@@ -70,7 +70,7 @@ test("inspect prints a data directory's owner, promises and contents", async () 
 test('log prints one line for each entry, and marks those that are not known to be committed', async () => {
   const lines = (await succeeds('log', full)).split('\n')
 
-  const view = /^1 {3}\S+ view \d+\.1, participants 1:\d+, 2:\d+, 3:\d+; members .*; protocol 4, machine 1$/
+  const view = /^1 {3}\S+ view \d+\.1, participants 1:\d+, 2:\d+, 3:\d+; members .*; protocol 5, machine 1$/
   match(lines.find((line) => line.includes(' view ')) ?? '', view)
 
   const noteLine = lines.find((line) => line.includes("note('a1')")) ?? ''
