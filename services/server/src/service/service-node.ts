@@ -265,8 +265,8 @@ export class ServiceNode<M extends Machine = Machine> {
     const { majority, load } = this.#host
     majority.check()
 
-    const { submit } = this.replica.with({ deadlineMs, idempotency, caller, isParsed, onApplied })
-    return load.time(() => Reflect.get(submit as object, name)(input))
+    const options = { deadlineMs, idempotency, caller, isParsed, onApplied }
+    return load.time(() => this.replica.internals.submit(name, input, options))
   }
 
   /**
