@@ -13,7 +13,10 @@ export const waitTimer = ({ session, id }: Request): string => `wait ${requestKe
 /** Name of the timer that expires a session. */
 export const sessionTimer = (id: string): string => `session ${id}`
 
-/** Whether a session has ended, or is due to expire and its timer is merely queued behind others. */
+/**
+ * Whether a session has ended, or its TTL has run out. It then accepts no more commands, but keeps its locks
+ * until its timer fires, which waits for the margin of leases (R11.15) and for earlier timers.
+ */
 export function isExpired({ sessions }: Draft, id: string, ctx: LockContext): boolean {
   if (!sessions.has(id)) return true
 
