@@ -14,19 +14,19 @@ export const sessionScenarios: Scenarios = {
     once,
     async (scene) => {
       const { cluster } = scene
-      const session = await scene.act(() =>
-        new LockClient(scene.options).openSession({ ttlMs: 15_000, graceMs: 0 }),
-      )
+      const locks = new LockClient({ ...scene.options, responseTimeoutMs: 10_000 })
+      const session = await scene.act(() => locks.openSession({ ttlMs: 30_000, graceMs: 0 }))
       const lock = await scene.act(() => session.acquire('db'))
 
       const rival = new LockClient(await scene.addIdentity('bob', 'client'))
       const rivalSession = await rival.openSession()
       const granted = rivalSession.acquire('db')
 
-      // The renewal after 5 s is the last to arrive, and its response takes 1.5 s.
-      await cluster.clock.advance(4_500)
-      scene.delayResponses(2_000)
-      await cluster.clock.advance(2_200)
+      // The renewal after 9 s is the last to arrive. Its response takes longer than both margins together,
+      // which are 3 s in the client and 0.5 s in the group, but not so long that the client asks again.
+      await cluster.clock.advance(8_500)
+      scene.delayResponses(4_500)
+      await cluster.clock.advance(4_700)
       scene.process.pause()
 
       await granted
