@@ -42,7 +42,7 @@ test('timers fire in time order, with ties broken by scheduling order', () => {
     schedule(timers, key, atMs)
   }
 
-  // The argument 0, here and below, is the offset of the time of day from cluster time.
+  // The two zeros, here and below, are the offset of the time of day, and the margin of leases.
   assert.is(timers.nextMs(0, 0), 10)
   assert.equal(keys(timers.due(30, 0, 0)), ['b', 'a', 'c'])
   assert.equal(keys(timers.all()), ['b', 'a', 'c', 'd'])
