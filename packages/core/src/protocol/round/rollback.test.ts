@@ -25,6 +25,15 @@ function rollBack(ensemble: Ensemble, id: number, copy: Disk): void {
   ensemble.start(id, {}, copy)
 }
 
+/** Creates two voters with the policy `votequorum`, of which node 2 has forgotten the word `seen`. */
+function pairWithRollback(): Ensemble {
+  const ensemble = pair()
+  const copy = ensemble.actor(2).disk.copy()
+  commit(ensemble, 1, 'seen')
+  rollBack(ensemble, 2, copy)
+  return ensemble
+}
+
 /** Each function starts a group, and returns a copy of node 2's disk from before the word `seen`. */
 const copies = {
   'the same epoch'(ensemble: Ensemble): Disk {
@@ -137,5 +146,26 @@ testRule(
     })
   },
 )
+
+test('with votequorum, a rolled-back voter catches up beside a witness', () => {
+  const ensemble = pairWithRollback()
+
+  meet(ensemble, [1, 2])
+
+  assert.is(ensemble.words(2), 'both seen')
+})
+
+test('with votequorum, the group waits if it re-forms before a rolled-back voter has caught up', () => {
+  const ensemble = pairWithRollback()
+  ensemble.view([1, 2])
+  ensemble.quorum([1, 2], true)
+  ensemble.deliverUntil(({ type }) => type === 'install')
+  ensemble.deliver(1)
+
+  meet(ensemble, [1, 2])
+
+  assert.equal(ensemble.actor(1).state.view?.obstacle, { reason: 'lost-data', nodeids: [2], rolledBack: [2] })
+  assert.is(ensemble.words(1), 'both seen')
+})
 
 test.run()

@@ -19,6 +19,10 @@ test('no invariant is violated if a node that once had a wrong configuration is 
   assert.is(playProtocol({ seed: 8000124 }).violation, undefined)
 })
 
+test('with votequorum, a group may wait if it re-forms before a rolled-back voter has caught up', () => {
+  assert.is(playProtocol({ seed: 20283383 }).violation, undefined)
+})
+
 test('a seed always gives the same run', () => {
   for (let seed = 1; seed <= 3; seed++) {
     const first = playProtocol({ seed })

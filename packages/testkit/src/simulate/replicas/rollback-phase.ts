@@ -6,7 +6,7 @@
 // witnesses: it cuts off as many voters as the group can spare, lets the others confirm a write, and then moves
 // the rolled-back voter to the side of the witnesses. The invariants check each step.
 
-import type { DiskImage } from '@quorate/core/internal/simulation'
+import { type Ballot, compareBallots, type DiskImage } from '@quorate/core/internal/simulation'
 import type { Disk } from '../world/disk.ts'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
@@ -56,7 +56,7 @@ export class RollbackPhase {
     const victim = this.#random.pick(voters)
     const copy = this.#chooseCopy(victim)
     yield* this.#confirmWrite(victim)
-    yield* this.#waitUntilAgreed()
+    while (!this.#isAgreed()) yield
 
     // With the policy `votequorum`, every commit needs all voters.
     const mayCutOff = policy === 'majority' && !this.#random.oneIn(healthyOneIn)
@@ -65,7 +65,8 @@ export class RollbackPhase {
     this.#cutOff(witnesses)
     yield* this.#confirmWrite(victim)
 
-    invariants.onRolledBack(this.#replicaOf(victim).state.storeId)
+    const { storeId, epoch } = this.#replicaOf(victim).state
+    invariants.onRolledBack(storeId)
     world.injectFault('crash', victim)
     this.#diskOf(victim).rollBack(copy)
     census.count('disk rolled back')
@@ -77,7 +78,13 @@ export class RollbackPhase {
     }
 
     this.#cutOff([])
-    yield* this.#waitUntilAgreed()
+    while (!this.#isAgreed()) {
+      if (policy === 'votequorum' && this.#hasLostWitness(victim, epoch.ballot)) {
+        census.count('data may be lost: waits for the operator')
+        return
+      }
+      yield
+    }
     yield* this.#confirmWrite(victim)
   }
 
@@ -99,9 +106,20 @@ export class RollbackPhase {
     while (replica.openRequestCount > 0) yield
   }
 
-  *#waitUntilAgreed(): Script {
+  #isAgreed(): boolean {
     const hasCommittedAll = ({ state }: Replica): boolean => state.active && state.commit === state.log.last
-    while (!this.#group.world.isAtRest || !this.#group.listReplicas().every(hasCommittedAll)) yield
+    return this.#group.world.isAtRest && this.#group.listReplicas().every(hasCommittedAll)
+  }
+
+  /**
+   * Whether the group took the victim into an epoch after `ballot`, which ended before the victim had caught
+   * up. That epoch has no commit, and so no witness, and the group must wait for its operator (R5.21).
+   */
+  #hasLostWitness(victim: number, ballot: Ballot): boolean {
+    return this.#group.listReplicas().some(({ state: { view, epoch, sawCommit } }) => {
+      const isNamed = view?.obstacle?.reason === 'lost-data' && view.obstacle.rolledBack?.includes(victim)
+      return isNamed && compareBallots(epoch.ballot, ballot) > 0 && compareBallots(sawCommit, ballot) <= 0
+    })
   }
 
   /** Separates these nodes from all others. */
