@@ -39,6 +39,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
       },
     ],
   },
+  'returns-half-over-session': {
+    fault: 'The caller gets a session that was slow to open, and that cannot be renewed in time.',
+    scenario: 'a session survives if the disks become slow while it opens',
+    changes: [{ file: 'services/client/src/locks/keep-alive.ts', text: 'safeMs / 2', becomes: 'safeMs' }],
+  },
   'expiry-interrupts-commands': {
     fault: 'The expiry of a token interrupts every command, even a renewal.',
     scenario: 'a session survives the expiry',

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { connect, LockClient } from '@quorate/client'
 import { bothChannels, once, playScene, type Scenarios, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
-import { commitDelayMs, slowDownDisks } from './steps.ts'
+import { commitDelayMs, openLedger, openSession, slowDownDisks } from './steps.ts'
 
 function slowDownLinks({ cluster }: Scene): void {
   // A commit takes two trips around the ring.
@@ -90,6 +90,24 @@ export const slownessScenarios: Scenarios = {
       })
     }
   },
+
+  'a session survives if the disks become slow while it opens': scenario(bothChannels, async (scene) => {
+    const { clock } = scene.cluster
+    const ledger = await openLedger(scene)
+
+    // The nodes learn of the slowness from this command, which is in time only for the second attempt to open.
+    slowDownDisks(scene)
+    const adding = scene.act(() => ledger.add('a'))
+    await clock.advance(300)
+    const opening = openSession(scene)
+    await clock.advance(1_000)
+    slowDownDisks(scene, 4_000)
+
+    const [session] = await Promise.all([opening, adding])
+    await clock.advance(30_000)
+
+    assert.equal(session.signal.aborted, false, 'The session is lost')
+  }),
 
   'a thousand concurrent acquires finish on slow disks': scenario(once, async (scene) => {
     // Open the client's session while the disks are still fast.

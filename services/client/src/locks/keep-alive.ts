@@ -1,10 +1,11 @@
 // Keeps a session alive. The client tracks the session with a local lease, and extends that lease by the TTL
 // that the service reports in each confirmed renewal.
 
-import type { SuspendMeter } from '@quorate/lease'
+import { SuspendMeter } from '@quorate/lease'
 import { pause } from '@quorate/util'
+import { failureOf } from '../base/errors.ts'
 import { policies } from '../base/retry/policies.ts'
-import type { Commands } from './commands.ts'
+import type { Commands, LockCalls } from './commands.ts'
 import { renewalDelayMs, termMs } from './session-ttl.ts'
 
 /** A session that the service has just opened. */
@@ -17,6 +18,31 @@ export interface Opening {
 
   readonly ttlMs: number
   readonly graceMs: number
+}
+
+/**
+ * Renews a new session whose opening took over half of its safe time. A renewal can take just as long, and
+ * would come too late for the holder's lease, but not for the group, which waits for the whole TTL (C2.8).
+ *
+ * @returns the opening from which the holder's lease counts
+ */
+export async function renewIfHalfOver(
+  calls: LockCalls,
+  session: string,
+  opening: Opening,
+  signal: AbortSignal | undefined,
+): Promise<Opening> {
+  const safeMs = termMs(opening.ttlMs) - opening.graceMs
+  if (performance.now() - opening.sentAtMs <= safeMs / 2) return opening
+
+  const suspends = new SuspendMeter()
+  const response = await calls.nodes.ask(calls.request('commands', 'keepAlive', { session }), { signal })
+
+  // If the group has expired the session, callers learn that from its signal, as they would at any later time.
+  if (failureOf(response)?.code === 'session-ended') return opening
+
+  const { ttlMs } = calls.read<{ readonly ttlMs: number }>(response)
+  return { ...opening, sentAtMs: response.sentAtMs, suspends, ttlMs }
 }
 
 /**

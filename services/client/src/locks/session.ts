@@ -11,7 +11,7 @@ import { checkNoOptions, checkOptions } from '../base/options.ts'
 import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
-import { keepAlive, type Opening } from './keep-alive.ts'
+import { keepAlive, type Opening, renewIfHalfOver } from './keep-alive.ts'
 import {
   type AcquireOptions,
   acquire,
@@ -150,7 +150,8 @@ export class LockSession implements AsyncDisposable {
     if (warning !== null) warn(warning)
 
     // The lease counts from the first attempt with this id, which may be the one that opened the session.
-    return new LockSession(calls, session, { sentAtMs: idCreatedAtMs, suspends, ttlMs, graceMs })
+    const opening = { sentAtMs: idCreatedAtMs, suspends, ttlMs, graceMs }
+    return new LockSession(calls, session, await renewIfHalfOver(calls, session, opening, signal))
   }
 
   private constructor(calls: LockCalls, id: string, opening: Opening) {
