@@ -11,6 +11,11 @@ test('the clients of all services keep their guarantees under simulated faults',
   ok(events['lock held'] && events['run succeeded'], `${Object.keys(events)}`)
 })
 
+test('a change of the voters waits for a lagging node that a round has left out', async () => {
+  const { events } = await runSimulation(file, { seed: 20273878 })
+  ok(events['fault voters'], `${Object.keys(events)}`)
+})
+
 test('the workloads exercise every operation that operations.ts does not exempt', async () => {
   const { neverRan } = await runSimulation(new URL('complete.test-support.ts', import.meta.url))
   equal(

@@ -3,7 +3,13 @@
 // of the service. fault-injector.ts decides when each fault happens.
 
 import { inspect } from 'node:util'
-import { Rejection, type SettingValue } from '@quorate/core'
+import {
+  type ChangeVotersOptions,
+  QuorateError,
+  Rejection,
+  type Replica,
+  type SettingValue,
+} from '@quorate/core'
 import type { SettingsSection } from '@quorate/core/internal'
 import type { Service } from '@quorate/server'
 import { RunFailure } from '../../report/report.ts'
@@ -143,12 +149,24 @@ async function drainAndResume({ cluster, nodeid, waitUpTo }: FaultContext): Prom
 
 /** Turns a voter into a standby, which still serves its clients, and later back into a voter. */
 async function demoteAndPromote({ cluster, random, nodeid, waitUpTo }: FaultContext): Promise<void> {
-  const changeVoters = (change: { add: number[] } | { remove: number[] }) =>
-    cluster.callNode(random.pick(cluster.nodes), ({ replica }) => replica.admin.changeVoters(change))
+  const changeVoters = (change: ChangeVotersOptions) =>
+    cluster.callNode(random.pick(cluster.nodes), ({ replica }) => changeVotersOnceReady(replica, change))
 
   await changeVoters({ remove: [nodeid] })
   await waitUpTo(10_000)
   await changeVoters({ add: [nodeid] })
+}
+
+/** A round may just have left out a lagging node, which then has no quorum until it has rejoined (R5.47). */
+async function changeVotersOnceReady(replica: Replica, change: ChangeVotersOptions): Promise<void> {
+  try {
+    await replica.admin.changeVoters(change)
+  } catch (error) {
+    if (!(error instanceof QuorateError && error.code === 'NoQuorum')) throw error
+
+    await replica.ready()
+    await replica.admin.changeVoters(change)
+  }
 }
 
 /**
