@@ -6,7 +6,7 @@
 // witnesses: it cuts off as many voters as the group can spare, lets the others confirm a write, and then moves
 // the rolled-back voter to the side of the witnesses. The invariants check each step.
 
-import { type Ballot, compareBallots, type DiskImage } from '@quorate/core/internal/simulation'
+import { type Ballot, compareBallots, type DiskImage, type State } from '@quorate/core/internal/simulation'
 import type { Disk } from '../world/disk.ts'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
@@ -116,10 +116,16 @@ export class RollbackPhase {
    * up. That epoch has no commit, and so no witness, and the group must wait for its operator (R5.21).
    */
   #hasLostWitness(victim: number, ballot: Ballot): boolean {
-    return this.#group.listReplicas().some(({ state: { view, epoch, sawCommit } }) => {
-      const isNamed = view?.obstacle?.reason === 'lost-data' && view.obstacle.rolledBack?.includes(victim)
-      return isNamed && compareBallots(epoch.ballot, ballot) > 0 && compareBallots(sawCommit, ballot) <= 0
-    })
+    const states = this.#group.listReplicas().map(({ state }) => state)
+    const namesVictim = ({ view }: State): boolean =>
+      view?.obstacle?.reason === 'lost-data' && view.obstacle.rolledBack?.includes(victim) === true
+
+    return (
+      this.#group.world.isAtRest &&
+      states.some(namesVictim) &&
+      states.some(({ epoch }) => compareBallots(epoch.ballot, ballot) > 0) &&
+      states.every(({ sawCommit }) => compareBallots(sawCommit, ballot) <= 0)
+    )
   }
 
   /** Separates these nodes from all others. */
