@@ -306,8 +306,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'services/client/src/locks/keep-alive.ts',
-        text: 'response.sentAtMs',
-        becomes: 'performance.now()',
+        text: 'sentAtMs = response.sentAtMs',
+        becomes: 'sentAtMs = performance.now()',
       },
     ],
   },

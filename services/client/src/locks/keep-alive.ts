@@ -3,7 +3,7 @@
 
 import { SuspendMeter } from '@quorate/lease'
 import { pause } from '@quorate/util'
-import { failureOf } from '../base/errors.ts'
+import { ServiceError } from '../base/errors.ts'
 import { policies } from '../base/retry/policies.ts'
 import type { Commands, LockCalls } from './commands.ts'
 import { renewalDelayMs, termMs } from './session-ttl.ts'
@@ -36,13 +36,16 @@ export async function renewIfHalfOver(
   if (performance.now() - opening.sentAtMs <= safeMs / 2) return opening
 
   const suspends = new SuspendMeter()
-  const response = await calls.nodes.ask(calls.request('commands', 'keepAlive', { session }), { signal })
+  try {
+    const response = await calls.nodes.ask(calls.request('commands', 'keepAlive', { session }), { signal })
+    const { ttlMs } = calls.read<{ readonly ttlMs: number }>(response)
+    return { ...opening, sentAtMs: response.sentAtMs, suspends, ttlMs }
+  } catch (error) {
+    if (signal?.aborted || !(error instanceof ServiceError)) throw error
 
-  // If the group has expired the session, callers learn that from its signal, as they would at any later time.
-  if (failureOf(response)?.code === 'session-ended') return opening
-
-  const { ttlMs } = calls.read<{ readonly ttlMs: number }>(response)
-  return { ...opening, sentAtMs: response.sentAtMs, suspends, ttlMs }
+    // The session did open. If `keepAlive` cannot save it either, its signal fires with the cause.
+    return opening
+  }
 }
 
 /**
