@@ -142,7 +142,9 @@ async function scrapeWith(codes) {
   }
   return Promise.all(monitors.map(async ({ fetch }) => (await fetch({ url: '/metrics' })).text()))
 }
-const limit = (stateBytesMax) => replicas.forEach(({ admin }) => admin.tune({ limits: { stateBytesMax } }))
+
+// The other replicas learn of this limit only from the log, so their problems show that it has been applied.
+const limit = (stateBytesMax) => replicas[0].admin.tune({ limits: { stateBytesMax } })
 
 const healthy = await scrapeWith('')
 limit(2 ** 20)
