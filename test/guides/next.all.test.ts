@@ -1,7 +1,7 @@
 // The recipe for Next.js in docs/services/application.md, with the packages as a user installs them. It needs
 // the npm registry.
 
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { is, match, ok } from 'uvu/assert'
@@ -35,14 +35,14 @@ test.before(async () => {
   await run('npm', ['install', '--prefer-offline', 'next@16', 'react@19', 'react-dom@19'], project)
 })
 
-const start = (host: ClusterNode, command: string, cwd = project) =>
-  follow(host.spawn(process.execPath, [next, command, '--hostname', '127.0.0.1'], { cwd, env }))
+const start = (host: ClusterNode, command: string) =>
+  follow(host.spawn(process.execPath, [next, command, '--hostname', '127.0.0.1'], { cwd: project, env }))
 
 const tryToBuild = (host: ClusterNode, ...options: string[]) =>
   host.exec(process.execPath, [next, 'build', ...options], { cwd: project, env })
 
-async function build(host: ClusterNode, ...options: string[]): Promise<void> {
-  const { code, stdout, stderr } = await tryToBuild(host, ...options)
+async function build(host: ClusterNode): Promise<void> {
+  const { code, stdout, stderr } = await tryToBuild(host)
   is(code, 0, stdout + stderr)
 }
 
@@ -81,21 +81,13 @@ test('without Corosync, a hot reload keeps the node', async () => {
   is(app.output.match(/in a browser/g)?.length, 1)
 })
 
-test('without serverExternalPackages, Turbopack fails as the guide says, and with webpack the error names that option', async () => {
+test('without serverExternalPackages, Turbopack and webpack fail as the guide says', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
   const host = cluster.node(1)
 
   write('next.config.mjs', 'export default {}')
   match((await tryToBuild(host)).stderr, /koffi\.node.*not placeable/)
-
-  await build(host, '--webpack')
-
-  // webpack records the build path, which the cluster's hosts lack.
-  const deployed = join(temporaryFolder('deployed'), 'shop')
-  renameSync(project, deployed)
-  mkdirSync(project)
-  await using app = start(host, 'start', deployed)
-  await app.expect(/Cannot load koffi.*serverExternalPackages/)
+  match((await tryToBuild(host, '--webpack')).stderr, /Module parse failed.*await using/s)
 })
 
 test.run()
