@@ -109,6 +109,24 @@ export const slownessScenarios: Scenarios = {
     assert.equal(session.signal.aborted, false, 'The session is lost')
   }),
 
+  'a session that was slow to open is returned even if the group fails next': scenario(
+    bothChannels,
+    async (scene) => {
+      const { cluster } = scene
+      const locks = new LockClient(scene.options)
+      await scene.act(async () => (await locks.openSession()).close())
+
+      // This is over half of the session's safe time, but not enough for a second attempt.
+      scene.delayResponses(1_800)
+      const opening = scene.act(() => locks.openSession({ ttlMs: 4_000 }))
+      await cluster.until('the session opens', () => scene.state.locks.sessions.size === 1)
+      await Promise.all([cluster.powerOff(2), cluster.powerOff(3)])
+
+      const { signal } = await opening
+      assert.equal(signal.reason?.code, 'session-ended')
+    },
+  ),
+
   'a thousand concurrent acquires finish on slow disks': scenario(once, async (scene) => {
     // Open the client's session while the disks are still fast.
     const locks = new LockClient(scene.options)
