@@ -7,7 +7,7 @@
 import crypto from 'node:crypto'
 import type { Abortable } from 'node:events'
 import http from 'node:http'
-import { syncBuiltinESMExports } from 'node:module'
+import { type LoadHookSync, Module, registerHooks, syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
 import os from 'node:os'
 import timers from 'node:timers'
@@ -54,9 +54,13 @@ export function replaceGlobals(world: World): Disposable {
   if (isWorker()) trapModules()
   isInstalled = true
 
+  const hooks = registerHooks({
+    load: loadOutside<LoadHookSync>((url, context, nextLoad) => nextLoad(url, context)),
+  })
   activeWorld = world
   return {
     [Symbol.dispose]() {
+      hooks.deregister()
       activeWorld = null
     },
   }
@@ -71,6 +75,7 @@ function install(): void {
   replaceRandomness()
   replaceSubtleCrypto()
   replaceNetwork()
+  Module.prototype.require = loadOutside(Module.prototype.require)
 
   // Every node reports its memory use once a second, and the real call is slow.
   replace([process.memoryUsage], 'rss', () => fakeRssBytes)
@@ -98,6 +103,24 @@ function replace(
 
     Object.defineProperty(target, name, { value: replacement, writable: true, configurable: true })
   }
+}
+
+/**
+ * Returns a loader of modules that sees the real globals. Otherwise, a seed's run would depend on what is
+ * already loaded or compiled: tsx uses up random numbers whenever it adds a file to its cache.
+ */
+function loadOutside<Load extends AnyFunction>(load: Load): Load {
+  return new Proxy(load, {
+    apply(original, thisArg, args) {
+      const world = activeWorld
+      activeWorld = null
+      try {
+        return Reflect.apply(original, thisArg, args)
+      } finally {
+        activeWorld = world
+      }
+    },
+  })
 }
 
 function replaceCallbackTimers(): void {
@@ -178,7 +201,7 @@ function replaceTemporalNow(): void {
 
 /**
  * A wait with a timeout imitates a computation that blocks the process. Without one, only another thread can
- * end it, so it must be real. That is how tsx waits for its compiler if a module is loaded during the run.
+ * end it, so it must be real.
  */
 function replaceAtomicsWait(): void {
   const waitReally = Atomics.wait
