@@ -10,7 +10,6 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/server/internal/command-line'
-import { durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import { exitCodes } from '../errors.ts'
 import { jsonHelp, type OutputOptions } from '../text.ts'
@@ -18,9 +17,9 @@ import { addFollowCommand } from './follow.ts'
 import { addCompactCommand, addHistoryCommand, addRollbackCommand } from './history.ts'
 import { describeValue, formatKeyCount, previewDeletion } from './output.ts'
 import { addExportCommand, addImportCommand } from './transfer.ts'
+import { parseTtl, ttlHelp } from './ttl-option.ts'
 
 const ifRevisionHelp = 'only if the key has this revision'
-const ttlDaysMax = 1
 
 export function addKvCommands(cli: Command, io: Io): void {
   const parent = cli.command('kv').description('read, change and watch keys')
@@ -67,11 +66,7 @@ function addPutCommand(parent: Command, io: Io): void {
     .option('--json', jsonHelp)
     .argument('<key>')
     .argument('[value]', '- or none: the standard input, which may be any file')
-    .option(
-      '--ttl <duration>',
-      'delete the key after this time, such as 5m; at most 1d',
-      durationUpTo(ttlDaysMax),
-    )
+    .option('--ttl <duration>', ttlHelp, parseTtl)
     .option('--if-revision <n>', ifRevisionHelp, wholeNumber({ min: 1 }))
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifRevision'))
     .action(async (key, valueArgument, { json, ttl: ttlMs, ifRevision, ifAbsent }, self) => {

@@ -5,11 +5,11 @@
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
 import { needsTtl, planRevert, type Revert } from '@quorate/client/internal'
 import { CliError, type Command, type Io, table, wholeNumber } from '@quorate/server/internal/command-line'
-import { durationUpTo } from '@quorate/server/internal/commands'
 import { collect, withClient } from '../connection.ts'
 import { exitCodes } from '../errors.ts'
 import { formatTimestamp, jsonHelp } from '../text.ts'
 import { describeValue } from './output.ts'
+import { parseTtl, ttlHelp } from './ttl-option.ts'
 
 const defaultHistoryLength = 20
 const parsePositive = wholeNumber({ min: 1 })
@@ -38,7 +38,7 @@ export function addRollbackCommand(parent: Command, io: Io): void {
     .description('undo the last change of a key, or return it to an earlier revision')
     .argument('<key>')
     .option('--to <n>', 'a revision that "quorate kv history" shows', parsePositive)
-    .option('--ttl <duration>', 'delete the key after this time, such as 5m; at most 1d', durationUpTo(1))
+    .option('--ttl <duration>', ttlHelp, parseTtl)
     .option('--json', jsonHelp)
     .action((key, { json, to, ttl }, self) =>
       withClient(StoreClient, self, io, async (client) => {
