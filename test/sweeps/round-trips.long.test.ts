@@ -175,7 +175,7 @@ test('an argument that is not UTF-8 is rejected, but U+FFFD itself is passed on'
   const latin = await runScript(String.raw`quorate lock run a -- printf %s "$(printf 'caf\351')"`)
 
   equal([latin.code, latin.hex], [2, ''])
-  match(latin.problem, /caf.* UTF-8/)
+  match(latin.problem, /Argument 7 must be UTF-8/)
   // These three bytes are U+FFFD in UTF-8.
   is((await runScript('quorate lock run a -- printf %s \ufffd')).hex, 'efbfbd')
 })
