@@ -27,7 +27,7 @@ for (const script of ['check', 'coverage', 'simulate']) {
 
       is(status, usageExitCode)
       is(stdout, '')
-      match(stderr, new RegExp(`^.+\\nSee npm run ${script} -- --help\\.\\n$`))
+      match(stderr, new RegExp(`^.+\\n(If it is an argument, .+\\n)?See npm run ${script} -- --help\\.\\n$`))
     })
   }
 }

@@ -14,6 +14,9 @@ import { isPublic } from '../../docs/public-api.ts'
 /** Source code, keyed by path. */
 type Sources = Readonly<Record<string, string>>
 
+/** The oldest compiler that we try knows no later edition. */
+const oldestEdition = 'ES2024'
+
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
 /** Returns the template and all examples, including those in the documentation, with everything exported. */
@@ -24,14 +27,16 @@ function readExamples(): Sources {
   const all = { ...Object.fromEntries(files.map((path) => [path, read(path)])), ...readCodeBlocks() }
 
   const exportAll = (code: string): string =>
-    code.replace(/^(await )?using /gm, 'const ').replace(/^(const|function|async function) /gm, 'export $&')
+    code
+      .replace(/^(await )?using /gm, 'const ')
+      .replace(/^(const|interface|function|async function) /gm, 'export $&')
   return Object.fromEntries(Object.entries(all).map(([path, code]) => [path, exportAll(code)]))
 }
 
 const listPackages = (code: string): string[] => code.match(/(?<= from ')(@[\w-]+\/)?[\w-]+(?=['/])/g) ?? []
 
 /** Creates a package that depends only on what `sources` import. */
-function createPackage(sources: Sources, installed: string): string {
+function createPackage(sources: Sources, installed: string, edition = oldestEdition): string {
   const folder = temporaryFolder('declarations')
   const preparePath = (path: string): string => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
@@ -50,9 +55,8 @@ function createPackage(sources: Sources, installed: string): string {
 
   const compilerOptions = {
     ...JSON.parse(read('tsconfig.base.json')).compilerOptions,
-    // The oldest compiler that we try knows no later edition.
-    target: 'ES2024',
-    lib: ['ES2024'],
+    target: edition,
+    lib: [edition],
     composite: true,
     emitDeclarationOnly: true,
     noUnusedLocals: false,
@@ -82,7 +86,9 @@ export async function checkDeclarations(installed: string, importNames: readonly
   for (const compiler of [tool('tsc'), join(tools, 'node_modules/.bin/tsc')]) {
     await run(compiler, [], createPackage(template, installed))
   }
-  await run(tool('tsc'), [], createPackage(readExamples(), installed))
+
+  // An example uses Temporal.
+  await run(tool('tsc'), [], createPackage(readExamples(), installed, 'ESNext'))
 
   const sweep = join(tools, 'unnamed-types.mjs')
   copyFileSync(join(root, 'scripts/own-project/unnamed-types.js'), sweep)

@@ -11,11 +11,14 @@ export interface Manifest {
 
 const required = ['package/README.md', 'package/LICENSE', 'package/package.json']
 
+/** Users load the alert rules of `@quorate/monitor` straight from its folder. */
+const allowed = [...required, 'package/alerts.yml']
+
 /** Describes what is wrong with the list of files in a tarball. */
 export function tarballProblems(files: readonly string[]): string[] {
   const missing = required.filter((path) => !files.includes(path)).map((path) => `${path} is missing.`)
   const surplus = files
-    .filter((path) => !required.includes(path))
+    .filter((path) => !allowed.includes(path))
     .filter((path) => !/^package\/(dist|vendor)\//.test(path) || /\.test[.-]/.test(path))
 
   return [...missing, ...surplus.map((path) => `${path} does not belong in the tarball.`)]
