@@ -37,6 +37,7 @@ const rare: readonly ReplicaEventKind[] = [
   'installed without fenced voters',
   'divergent tails of a joint epoch',
   'process restarted, because it lists none of the voters',
+  'recovery interrupted before its write',
 ]
 
 test(`${seeds + hastySeeds} runs reach every kind of event`, () => {
