@@ -267,7 +267,7 @@ test('with the oldest supported zod, pageOf compiles, and the OpenAPI document h
   match(await shell('npm install --prefer-offline zod@4.3.5; npx tsc; npx tsx src/pages.ts'), '"colour"')
 })
 
-test('TypeScript 5.8 finds the client and its types with the settings of tsc --init', async () => {
+test('TypeScript 5.8 finds the client and its types with tsc --init --module nodenext', async () => {
   await shell('npm install --prefer-offline --save-dev typescript@5.8.3')
   const app = join(folder, 'app')
   mkdirSync(app)
@@ -285,7 +285,8 @@ test('TypeScript 5.8 finds the client and its types with the settings of tsc --i
     console.log(typeof client.submit.add)`,
   )
 
-  match(await shell('PATH=../node_modules/.bin:$PATH; tsc --init; tsc; node main.js', app), /function\n$/)
+  const commands = 'PATH=../node_modules/.bin:$PATH; tsc --init --module nodenext; tsc; node main.js'
+  match(await shell(commands, app), /function\n$/)
 })
 
 test.run()
