@@ -107,7 +107,8 @@ function replace(
 
 /**
  * Returns a loader of modules that sees the real globals. Otherwise, a seed's run would depend on what is
- * already loaded or compiled: tsx uses up random numbers whenever it adds a file to its cache.
+ * already loaded or compiled: tsx uses up random numbers whenever it adds a file to its cache. For
+ * `require`, this includes the module's top-level code, as if it had run before the simulation.
  */
 function loadOutside<Load extends AnyFunction>(load: Load): Load {
   return new Proxy(load, {
