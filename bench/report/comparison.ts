@@ -23,11 +23,11 @@ import {
 import { type Factor, type Point, plotFactors } from './plots.ts'
 import type { RowsByName } from './raw-results.ts'
 
-/** The mixed_64_per_sME shows these results however they turn out, as well as the peak rate and our worst result. */
+/** The README shows these results however they turn out, as well as the peak rate and our worst result. */
 const readmeResults = [
   'write_1_ms',
   'read_64_per_s',
-  'READ',
+  'mixed_64_per_s',
   'lock_cycles_per_s',
   'counter_64_per_s',
   'fail_over_s',
@@ -110,6 +110,9 @@ function formatResults(rows: RowsByName, results: readonly string[], systems: re
 }
 
 function formatLine(rows: RowsByName, result: string, columns: readonly SystemName[]): string[] {
+  const title = resultTitles[result]
+  if (title === undefined) throw new Error(`The comparison has no result named ${result}`)
+
   const etcd = columns.includes('etcd') ? rows.get(rowName('etcd', result)) : undefined
 
   const cells = columns.map((system) => {
@@ -121,7 +124,7 @@ function formatLine(rows: RowsByName, result: string, columns: readonly SystemNa
   })
   if (cells.join('') === '') cells[0] = notMeasured
 
-  return [resultTitles[result] as string, ...cells]
+  return [title, ...cells]
 }
 
 function formatNotes(rows: RowsByName): string {
